@@ -225,7 +225,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       "Simulator",
       [
         "Base", "Raft", "Model", "Wire", "Replica", "Storage", "Rig", "SQLite", "ClientCore", "Encounters", "Identifiers",
-        "JSON", "Topology", "Administration", "QuartetClient",
+        "JSON", "Topology", "Administration", "QuartetClient", "Rights",
       ], withoutExclusivityChecks),
     library(
       "QuartetTesting", ["Base", "Model", "Wire", "Topology", "Network", "QuartetClient", "Node", "Replica", "Rig"]),
@@ -234,7 +234,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       "quartet-drill", ["Base", "QuartetCLI", "Drill", "Network", "Node", "Rig", "Storage", "System", "Topology"], optimisedUnlessQuick),
     tests(
       "SimulatorTests",
-      ["Simulator", "ClientCore", "Topology", "Replica", "Rig", "Storage", "SQLite", "Raft", "Model", "Wire", "Base", "TestSupport", "System"],
+      ["Simulator", "ClientCore", "Topology", "Replica", "Rights", "Rig", "Storage", "SQLite", "Raft", "Model", "Wire", "Base", "TestSupport", "System"],
       exclude: ["Seeds.txt"]),
     tests(
       "DrillTests", ["Drill", "QuartetCLI", "Simulator", "System", "Topology", "JSON", "Base", "TestSupport"], exclude: ["Golden"]),

@@ -32,7 +32,7 @@ slow_tests=(
   'RestoreTests\.RepositoryTests/(damage|interrupted)\('
   'SimulatorTests\.DeterminismTests/repeats\('
   'SimulatorTests\.DiskTests/smoke'
-  'SimulatorTests\.(FailoverTime|Smoke)Tests/'
+  'SimulatorTests\.(FailoverTime|Overload|Smoke)Tests/'
   'StorageTests\.LogDamageTests/frames'
   'StorageTests\.StatePowerLossTests/'
   'SyntheticTests\.PublishedCodeTests/delay'

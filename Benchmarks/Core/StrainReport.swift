@@ -17,8 +17,9 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
   case archiveGrowth = "archive-growth"
   case reconnect
   case costlyRequests = "costly-requests"
+  case admission
 
-  var hasWindows: Bool { ![.archiveGrowth, .reconnect, .costlyRequests].contains(self) }
+  var hasWindows: Bool { ![.archiveGrowth, .reconnect, .costlyRequests, .admission].contains(self) }
 
   var summary: String {
     switch self {
@@ -37,6 +38,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .archiveGrowth: "Archive --keys calls in each round, and measure the state file's growth."
     case .reconnect: "800 TLS clients, or --connections, start together and write 200 times a second."
     case .costlyRequests: "Over --keys keys, one caller repeats the costliest request of each kind."
+    case .admission: "One caller has 2 and then 100 costly writes in flight, by library and by HTTP."
     }
   }
 
@@ -47,7 +49,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .overload: 0.8
     case .largeStore: 0.8
     case .compaction, .backup, .oldQueue, .stolenKey, .upkeep, .archive, .archiveGrowth, .reconnect,
-      .costlyRequests:
+      .costlyRequests, .admission:
       nil
     }
   }
@@ -58,7 +60,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .compaction: 3
     case .backup: 1.5
     case .stalledClients, .overload, .largeStore, .oldQueue, .watchers, .recordedReads, .upkeep, .archiveGrowth, .reconnect,
-      .costlyRequests:
+      .costlyRequests, .admission:
       nil
     }
   }
@@ -79,7 +81,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .recordedReads: "each read recorded"
     case .archive, .archiveGrowth: "while archiving"
     case .reconnect: "while clients connect"
-    case .costlyRequests: "beside costly requests"
+    case .costlyRequests, .admission: "beside costly requests"
     }
   }
 }

@@ -28,9 +28,11 @@ enum CostlyRequest: String, CaseIterable {
   /// - Parameters:
   ///   - number: how many of this kind were sent before.
   ///   - past: a revision at which half of the keys existed.
-  func send(_ number: Int, to store: Keyspace, past: Revision) async throws(QuartetError) {
+  func send(_ number: Int, to store: some KeyValueStore, past: Revision, timeout: Interval = .seconds(600))
+    async throws(QuartetError)
+  {
     let all = KeyRange(prefix: Key(Self.prefix))
-    let (reading, writing) = (ReadOptions(timeout: .seconds(600)), WriteOptions(timeout: .seconds(600)))
+    let (reading, writing) = (ReadOptions(timeout: timeout), WriteOptions(timeout: timeout))
     let put: Operation = .put(key: Key("bench/costly/put"), value: "", wantsPrevious: false)
     func write(_ operations: [Operation]) async throws(QuartetError) {
       _ = try await store.transaction(Transaction(success: operations), options: writing)
@@ -47,7 +49,8 @@ enum CostlyRequest: String, CaseIterable {
     case .changes:
       var query = ChangeQuery(range: KeyRange(only: Key("bench/costly/absent")), after: past)
       query.wantsPrevious = true
-      _ = try await store.changes(query, options: reading)
+      guard let source = store as? any ChangeSource else { preconditionFailure("this store has no change feed") }
+      _ = try await source.changes(query, options: reading)
     case .countingTransaction: try await write(ranges(127, RangeQuery(range: all, limit: 1)))
     case .splitTransaction:
       let count: Operation = .range(RangeQuery(range: KeyRange(prefix: "bench/costly/a/"), countOnly: true))
@@ -59,7 +62,7 @@ enum CostlyRequest: String, CaseIterable {
       let value = Value([UInt8](repeating: 7, count: 1_000_000))
       try await write((0..<4).map { .put(key: Key("bench/costly/large/\($0)"), value: value, wantsPrevious: true) })
     case .leaseEnd:
-      let lease: KeyLease<Keyspace> = try await store.grantLease(.seconds(60), options: writing)
+      let lease = try await store.grantLease(.seconds(60), options: writing)
       let keys: [Key] = (0..<LeaseState.keysMax).map { Key("bench/costly/leased/\(number)/\($0)") }
       var transaction = Transaction(success: keys.map { .put(key: $0, value: "", wantsPrevious: false) })
       for key in keys { transaction.leases[key] = lease.id }

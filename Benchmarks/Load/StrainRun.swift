@@ -26,6 +26,7 @@ struct StrainRun {
     if [.archive, .archiveGrowth].contains(strain) { return try await ArchiveStrain.measure(strain, options) }
     if strain == .reconnect { return try await ReconnectStorm.measure(options) }
     if strain == .costlyRequests { return try await CostlyRequestStrain.measure(options) }
+    if strain == .admission { return try await AdmissionStrain.measure(options) }
     let root = try Run.dataRoot(options)
     let cluster = try await QuartetCluster.start(
       nodes: options.nodes, usesTLS: strain == .stolenKey, writesBackups: [.backup, .upkeep].contains(strain),
@@ -63,7 +64,7 @@ struct StrainRun {
       case .backup:
         try await onItsOwnThread { [cluster] in try cluster.setBackups(running: true) }
         report.strained.append(try await window(name))
-      case .largeStore, .oldQueue, .stolenKey, .recordedReads, .upkeep, .archive, .archiveGrowth, .reconnect, .costlyRequests:
+      case .largeStore, .oldQueue, .stolenKey, .recordedReads, .upkeep, .archive, .archiveGrowth, .reconnect, .costlyRequests, .admission:
         preconditionFailure("this scenario must be measured by its own function")
       }
     }

@@ -25,23 +25,22 @@ struct CallQueue: Sendable {
     if waiting == 0 { removeAll() }
   }
 
-  /// The next one that `waits` says is still here; it is taken out.
-  mutating func popFirst(where waits: (CallID) -> Bool) -> CallID? {
-    while head < ids.count {
-      let id = ids[head]
-      head += 1
-      guard waits(id) else { continue }
-      waiting -= 1
-      if waiting == 0 {
-        removeAll()
-      } else if head > 1_024, head > ids.count / 2 {
-        ids.removeFirst(head)
-        head = 0
-      }
-      return id
+  /// The next one that `waits` says is still here. Those before it are dropped.
+  mutating func first(where waits: (CallID) -> Bool) -> CallID? {
+    while head < ids.count, !waits(ids[head]) { head += 1 }
+    return head < ids.count ? ids[head] : nil
+  }
+
+  /// Takes out the one that ``first(where:)`` has returned.
+  mutating func removeFirst() {
+    head += 1
+    waiting -= 1
+    if waiting == 0 {
+      removeAll()
+    } else if head > 1_024, head > ids.count / 2 {
+      ids.removeFirst(head)
+      head = 0
     }
-    removeAll()
-    return nil
   }
 
   /// Everything, also what has ended.

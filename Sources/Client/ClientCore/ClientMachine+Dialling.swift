@@ -68,7 +68,7 @@ extension ClientMachine {
   /// for their first response.
   private func leaderToYieldTo(at now: Moment) -> Int? {
     guard !needsAnotherNode(at: now) else { return nil }
-    let leaders = routes.filter { $0.session != nil }.compactMap { $0.leader.flatMap(node(named:)) }
+    let leaders = routes.filter { !$0.sessions.isEmpty }.compactMap { $0.leader.flatMap(node(named:)) }
     return leaders.first {
       nodes[$0].isUsable && nodes[$0].busyUntil > .zero && now - nodes[$0].dialled < Self.yieldLimit
     }

@@ -14,19 +14,27 @@ extension ClientMachine {
       end(id, .cancelled, "the client was closed", at: now, into: &effects)
     }
     for slot in routes.indices {
-      let isOpen: Bool = routes[slot].session.map { $0.isBusy || isFresh($0, at: now) } ?? false
       if let opening = routes[slot].opening, calls[opening]?.outcome == .notApplied {
         end(opening, .cancelled, "the client was closed", at: now, into: &effects)
       }
+      dropStaleSessions(slot, at: now)
+      for session in routes[slot].sessions.indices where routes[slot].sessions[session].hasRoom {
+        routes[slot].sessions[session].isClosing = true
+        let (id, writer): (CallID, Int) = (addClosing(slot, timeout, at: now), routes[slot].writer(named: ""))
+        send(id, of: writer, inSession: session, at: now, into: &effects)
+      }
       // A session that may have been opened is awaited, and then closed.
-      guard isOpen || routes[slot].opening != nil else { continue }
-      lastOwnCall += 1
-      let id = CallID(Self.ownCalls | lastOwnCall)
-      routes[slot].closing = id
-      add(id, .write(keyspace: routes[slot].keyspace, Write(.closeSession)), timeout, slot, .session, at: now)
-      dispatch(id, at: now, into: &effects)
+      if routes[slot].opening != nil { dispatch(addClosing(slot, timeout, at: now), at: now, into: &effects) }
     }
   }
 
-  package var isClosingSessions: Bool { routes.contains { $0.closing != nil } }
+  private mutating func addClosing(_ slot: Int, _ timeout: Interval, at now: Moment) -> CallID {
+    lastOwnCall += 1
+    let id = CallID(Self.ownCalls | lastOwnCall)
+    routes[slot].closing.append(id)
+    add(id, .write(keyspace: routes[slot].keyspace, Write(.closeSession)), timeout, slot, .session, at: now)
+    return id
+  }
+
+  package var isClosingSessions: Bool { routes.contains { !$0.closing.isEmpty } }
 }

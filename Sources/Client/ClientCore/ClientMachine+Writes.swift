@@ -10,67 +10,16 @@ extension ClientMachine {
   /// The longest pause before another try, and the longest time for which a node reads nothing of a fast writer.
   private static let lastTryAhead = Interval.milliseconds(1_500)
 
-  /// A quarter of its life is left for the difference between the client's time and log time.
-  func isFresh(_ session: Session, at now: Moment) -> Bool {
-    now - session.lastUsed < configuration.sessionTimeToLive * 3 / 4
-  }
-
-  mutating func enqueue(_ id: CallID, at now: Moment, into effects: inout [ClientEffect]) {
-    let place = calls.index(forKey: id)!
-    let slot = calls.values[place].slot!
-    guard routes[slot].queue.waiting < configuration.queueMax, routes[slot].queuedBytes < Self.queuedBytesMax else {
-      return finish(id, overloaded("writes are waiting in keyspace '\(routes[slot].keyspace)'"), at: now, into: &effects)
-    }
-    calls.values[place].place = .queued
-    routes[slot].queuedBytes += calls.values[place].weight
-    routes[slot].queue.append(id) { calls[$0]?.place == .queued }
-    pump(slot, at: now, into: &effects)
-  }
-
-  /// Gives waiting writes their place in the session and sends them, as far as there is room.
-  mutating func pump(_ slot: Int, at now: Moment, into effects: inout [ClientEffect]) {
-    guard !routes[slot].isPumping, !routes[slot].queue.isEmpty else { return }
-    routes[slot].isPumping = true
-    defer { routes[slot].isPumping = false }
-    while !routes[slot].queue.isEmpty {
-      guard let session = routes[slot].session, session.isBusy || isFresh(session, at: now) else {
-        return open(slot, at: now, into: &effects)
-      }
-      guard session.hasRoom, routes[slot].bytesOut < Self.bytesOutMax,
-        routes[slot].stalled.waiting < configuration.queueMax
-      else { return }
-      guard
-        let id = routes[slot].queue.popFirst(where: { id in
-          if case .queued? = calls[id]?.place { return true }
-          return false
-        })
-      else { return }
-      let place = calls.index(forKey: id)!
-      routes[slot].queuedBytes -= calls.values[place].weight
-      calls.values[place].place = .out
-      // Its answer would come too late. To send it all the same is how a cluster that has too much to do comes to do it all in
-      // vain: the oldest are always about to give up.
-      if session.isCrowded, calls.values[place].deadline - now < routes[slot].writeTook * 5 / 4 {
-        finish(id, overloaded("writes are queued, and each takes \(routes[slot].writeTook)"), at: now, into: &effects)
-        continue
-      }
-      guard case .write(_, let write) = calls.values[place].body else { preconditionFailure("\(id) is not a write") }
-      // Not kept longer: a session that is held while it changes is copied, with its whole window.
-      let (name, lowest) = (session.id, session.lowest)
-      let sequence = routes[slot].session!.take()
-      let command = write.command(session: name, sequence: sequence, lowestUnacknowledged: lowest)
-      calls.values[place].session = name
-      calls.values[place].sequence = sequence
-      setBytes(of: id, command.bytes)
-      sendToLeader(id, at: now, into: &effects)
-    }
-  }
-
   // MARK: Sessions
 
-  private mutating func open(_ slot: Int, at now: Moment, into effects: inout [ClientEffect]) {
+  /// A quarter of a session's life is left for the difference between the client's time and log time.
+  mutating func dropStaleSessions(_ slot: Int, at now: Moment) {
+    let life = configuration.sessionTimeToLive * 3 / 4
+    routes[slot].sessions.removeAll { !$0.isBusy && now - $0.lastUsed >= life }
+  }
+
+  mutating func open(_ slot: Int, at now: Moment, into effects: inout [ClientEffect]) {
     guard routes[slot].opening == nil else { return }
-    routes[slot].session = nil
     lastOwnCall += 1
     let id = CallID(Self.ownCalls | lastOwnCall)
     routes[slot].opening = id
@@ -102,7 +51,7 @@ extension ClientMachine {
           node: reply.header.node)
         return failQueue(slot, failure, at: now, into: &effects)
       }
-      routes[slot].session = Session(id: id, at: now)
+      if routes[slot].place(ofSession: id) == nil { routes[slot].sessions.append(Session(id: id, at: now)) }
       routes[slot].opensUnnamed = false
     case .failure(let failure):
       // A refusal is remembered under the request's name as well: the next try needs another.
@@ -126,31 +75,38 @@ extension ClientMachine {
     }
   }
 
-  /// Without a session none of the waiting writes can be sent; none was.
+  /// Ends the writes that wait for a new session. None of them was sent.
   private mutating func failQueue(
     _ slot: Int, _ failure: CallFailure, at now: Moment, into effects: inout [ClientEffect]
   ) {
     var failure = failure
     failure.outcome = .notApplied
     if failure.code != .unknownKeyspace { failure.message = "no session could be opened: \(failure.message)" }
-    for id in routes[slot].queue.takeAll() {
-      guard case .queued? = calls[id]?.place else { continue }
-      routes[slot].queuedBytes -= calls[id]!.weight
-      calls[id]!.place = .out
-      finish(id, failure, at: now, into: &effects)
+    let waiting = routes[slot].writers.indices.filter { chooseSession(for: $0, slot) == (nil, true) }
+    // Ending a call must not open a session for the calls that are about to be ended.
+    let wasPumping = exchange(&routes[slot].isPumping, with: true)
+    defer { routes[slot].isPumping = wasPumping }
+    for writer in waiting {
+      for id in routes[slot].writers[writer].queue.takeAll() {
+        guard case .queued? = calls[id]?.place else { continue }
+        routes[slot].noteDequeued(from: writer, weight: calls[id]!.weight)
+        calls[id]!.place = .out
+        finish(id, failure, at: now, into: &effects)
+      }
     }
   }
 
-  /// Tells the keyspace that nobody will come back for the session's answers. Its time to live does the same, later.
-  func giveBackSession(_ slot: Int, at now: Moment, into effects: inout [ClientEffect]) {
-    guard let session = routes[slot].session, session.hasRoom, let leader = routes[slot].leader,
-      let node = path(to: leader), nodes[node].carriesWrites
-    else { return }
-    let command = Command(
-      envelope: Envelope(session: session.id, sequence: session.next, lowestUnacknowledged: session.next),
-      body: .closeSession)
-    let body = ClientRequest.Body.propose(keyspace: routes[slot].keyspace, command: command.bytes)
-    effects.append(.send(nodes[node].link, ClientRequest(number: lastNumber + 1 + UInt64(slot), body: body)))
+  /// Tells the keyspace that nobody will come back for the sessions' answers. Their time to live does the same, later.
+  mutating func giveBackSessions(_ slot: Int, at now: Moment, into effects: inout [ClientEffect]) {
+    guard let leader = routes[slot].leader, let node = path(to: leader), nodes[node].carriesWrites else { return }
+    for session in routes[slot].sessions where session.hasRoom {
+      let command = Command(
+        envelope: Envelope(session: session.id, sequence: session.next, lowestUnacknowledged: session.next),
+        body: .closeSession)
+      let body = ClientRequest.Body.propose(keyspace: routes[slot].keyspace, command: command.bytes)
+      lastNumber += 1
+      effects.append(.send(nodes[node].link, ClientRequest(number: lastNumber, body: body)))
+    }
   }
 
   // MARK: Answers
@@ -164,7 +120,7 @@ extension ClientMachine {
       guard case .applied = reply.body else {
         return end(id, .internal, "a node sent an unexpected response to a write", at: now, into: &effects)
       }
-      if routes[slot].session?.id == call.session { routes[slot].session!.lastUsed = now }
+      if let session = routes[slot].place(ofSession: call.session) { routes[slot].sessions[session].lastUsed = now }
       return finish(id, .success(reply), at: now, into: &effects)
     }
     // Of an unknown session, or a full memory, the log says that this copy did nothing; `unknown` is said for the
@@ -234,11 +190,12 @@ extension ClientMachine {
   ) {
     let call = calls[id]!
     let slot = call.slot!
-    if routes[slot].session?.id == call.session { routes[slot].session = nil }
+    routes[slot].sessions.removeAll { $0.id == call.session }
     guard call.open == 0, call.renamings < Self.renamingsMax else { return finish(id, heard, at: now, into: &effects) }
     if call.place == .stalled { routes[slot].stalled.noteEnded() }
     calls[id]!.place = .out
     routes[slot].bytesOut -= call.bytes.count
+    routes[slot].release(call)
     calls[id]!.bytes = []
     calls[id]!.session = 0
     calls[id]!.sequence = 0

@@ -77,9 +77,12 @@ public struct ClientMachine: Sendable {
   let preference: Int
   var isClosed = false
 
-  /// Bytes of one keyspace's writes that may be on their way at once, and that may wait to be.
+  /// Bytes of one caller's writes to a keyspace that may be on their way at once, and that may wait to be. All callers
+  /// together have twice as much.
   static let bytesOutMax = 32 << 20
   static let queuedBytesMax = 256 << 20
+  /// Sessions in one keyspace.
+  static let sessionsMax = 16
   static let hedgesMax = 32
   /// Timers of ended calls that may be left, whatever else there is.
   private static let endedTimersMax = 8_192
@@ -167,7 +170,8 @@ public struct ClientMachine: Sendable {
     switch call.body {
     case .write(let name, let write):
       keyspace = name
-      naming = write.resending == .inSession ? .session : .none
+      // A renewal does no harm twice. So it takes no place in a session, and never waits behind other writes for one.
+      naming = write.resending == .once ? .none : write.body.renewsLease ? .named : .session
     case .read(let name, _, _), .ask(_, .leader(let name)): keyspace = name
     case .ask: break
     }
@@ -261,20 +265,23 @@ public struct ClientMachine: Sendable {
       routes[slot].waitingWrites += 1
     }
     if call.live > 0 { copyBudget.noteCopy() }
-    request(body, .call(id), of: node, epoch: epoch, at: now, into: &effects)
+    let isTimed = call.isWrite && nodes[node].version >= ClientRequest.timedVersion
+    request(body, .call(id), of: node, epoch: epoch, timeLeft: isTimed ? call.deadline - now : nil, at: now, into: &effects)
     calls[id]!.noteSent(to: node, as: lastNumber, at: now)
   }
 
   mutating func request(
-    _ body: ClientRequest.Body, _ purpose: Outstanding.Purpose, of node: Int, epoch: UInt64 = 0, at now: Moment,
-    into effects: inout [ClientEffect]
+    _ body: ClientRequest.Body, _ purpose: Outstanding.Purpose, of node: Int, epoch: UInt64 = 0,
+    timeLeft: Interval? = nil, at now: Moment, into effects: inout [ClientEffect]
   ) {
     lastNumber += 1
     outstanding[lastNumber] = Outstanding(
       purpose: purpose, node: node, link: nodes[node].link, sentAt: now, epoch: epoch, wait: body.wait)
     nodes[node].sent.append(lastNumber)
     nodes[node].live += 1
-    effects.append(.send(nodes[node].link, ClientRequest(number: lastNumber, body: body)))
+    var request = ClientRequest(number: lastNumber, body: body)
+    request.timeLeft = timeLeft
+    effects.append(.send(nodes[node].link, request))
     if !nodes[node].isWatched {
       nodes[node].isWatched = true
       agenda.add(.watch(node: node), at: now + min(configuration.pollInterval, patience(with: node, at: now) * 2 / 5))
@@ -335,8 +342,8 @@ public struct ClientMachine: Sendable {
     guard let call = calls.removeValue(forKey: id) else { return }
     switch call.place {
     case .queued:
-      routes[call.slot!].queue.noteEnded()
-      routes[call.slot!].queuedBytes -= call.weight
+      routes[call.slot!].writers[call.writer].queue.noteEnded()
+      routes[call.slot!].noteDequeued(from: call.writer, weight: call.weight)
     case .stalled: routes[call.slot!].stalled.noteEnded()
     case .parked: parked.noteEnded()
     case .out, .backingOff: break
@@ -346,14 +353,14 @@ public struct ClientMachine: Sendable {
     if id.rawValue < Self.ownCalls {
       copyBudget.noteCall()
       effects.append(.finish(id, result, attempts: call.attempts))
-    } else if id == routes[call.slot!].closing {
-      routes[call.slot!].closing = nil
-      if case .success = result { routes[call.slot!].session = nil }
+    } else if routes[call.slot!].closing.contains(id) {
+      routes[call.slot!].closing.removeAll { $0 == id }
+      if case .success = result { routes[call.slot!].sessions.removeAll { $0.id == call.session } }
     } else {
       opened(call.slot!, result, at: now, into: &effects)
     }
     guard let slot = call.slot, call.isWrite else { return }
-    if call.sequence > 0, routes[slot].session?.id == call.session { routes[slot].session!.settle(call.sequence) }
+    if call.sequence > 0 { routes[slot].release(call) }
     pump(slot, at: now, into: &effects)
   }
 
@@ -364,7 +371,7 @@ public struct ClientMachine: Sendable {
       let failure = CallFailure(code: .cancelled, outcome: call.outcome, message: "the client was closed")
       effects.append(.finish(id, .failure(failure), attempts: call.attempts))
     }
-    for slot in routes.indices { giveBackSession(slot, at: now, into: &effects) }
+    for slot in routes.indices { giveBackSessions(slot, at: now, into: &effects) }
     for node in nodes.indices where nodes[node].state != .down { effects.append(.disconnect(nodes[node].link)) }
   }
 }

@@ -20,7 +20,7 @@ struct PendingCall: Sendable {
   enum Naming: Sendable {
     /// By session and sequence: a copy is known as one.
     case session
-    /// By a request id that is remembered, or a copy does no harm (opening a session).
+    /// By a request id that is remembered, or a copy does no harm (opening a session, renewing a lease).
     case named
     case none
   }
@@ -36,6 +36,8 @@ struct PendingCall: Sendable {
   var bytes: [UInt8] = []
   var session: UInt64 = 0
   var sequence: UInt64 = 0
+  /// The position of its writer in the route, while it is queued or has a sequence.
+  var writer = 0
   /// Requests that may still be answered.
   var live = 0
   /// Requests sent of which nobody said that they did nothing. Invariant: at least ``live`` for a write.

@@ -26,18 +26,22 @@ struct Route: Sendable {
   var waitingWrites = 0
   var quietSince = Moment.zero
 
-  var session: Session?
+  /// Oldest first. There are several only if one caller's waiting write has crowded a session that others need.
+  var sessions: [Session] = []
   /// The call that opens one.
   var opening: CallID?
-  /// The call that closes it at a shutdown.
-  var closing: CallID?
+  /// The calls that close them at a shutdown.
+  var closing: [CallID] = []
   /// The request under which a session is asked for, the same until there is an answer: each name that is given up may
   /// leave a session behind. Zero: none is open.
   var openingRequest = Identifier.zero
   /// Whether opening is tried without being remembered, because the memory for requests is full.
   var opensUnnamed = false
-  /// Writes that wait for a place in the session.
-  var queue = CallQueue()
+  var writers: [Writer] = []
+  /// The writer whose turn is next.
+  var nextWriter = 0
+  /// The writes of all writers that wait for a place in a session.
+  var queuedCalls = 0
   var queuedBytes = 0
   /// How long the last write took that was answered, or at least that one that was not in time.
   var writeTook = Interval.zero

@@ -10,12 +10,16 @@ struct Session: Sendable {
   private var settled = [Bool](repeating: true, count: Limits.sessionWindowMax)
   /// When a command of it was last seen applied: its time to live counts from a moment not after this.
   var lastUsed: Moment
+  /// A shutdown has sent the command that closes it.
+  var isClosing = false
 
   init(id: UInt64, at now: Moment) {
     self.id = id
     lastUsed = now
   }
 
+  /// How much of the window is taken.
+  var span: Int { Int(next - lowest) }
   /// Whether a command is on its way.
   var isBusy: Bool { lowest < next }
   /// Whether more is on its way than one keyspace's leader can be answering at once.

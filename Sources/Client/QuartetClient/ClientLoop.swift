@@ -40,7 +40,7 @@ final class ClientLoop: ReactorHandler {
   private var isShuttingDown = false
   private var views: ViewPublisher
 
-  private static let options = ConnectionOptions(outputBytesMax: 256 << 20)
+  private static let options = ConnectionOptions(outputBytesMax: 512 << 20)
 
   init(
     _ reactor: Reactor, _ mailbox: Mailbox<LoopMessage>, _ machine: ClientMachine, _ credentials: TLSCredentials?,

@@ -37,7 +37,7 @@ public struct Keyspace: KeyValueStore {
     _ query: ReadRequest.Query, _ consistency: ReadConsistency, _ options: ReadOptions
   ) async throws(QuartetError) -> ClientReply {
     var request = ReadRequest(consistency: consistency, query: query)
-    if query.isWide { request.forwardedFor = options.forwardedFor }
+    request.forwardedFor = options.forwardedFor
     let call = Call(.read(keyspace: name, request, node: options.node), timeout: options.timeout)
     do {
       try query.validate()

@@ -43,6 +43,7 @@ final class Connection {
   var isShownFirst = false
   /// The socket takes no more: writing waits for epoll.
   var isBlockedOnWrite = false
+  var bytesSent = 0
   /// The reason to close once the handler has seen the last bytes.
   var endReason: CloseReason?
   var hasPeerEnded = false

@@ -120,6 +120,9 @@ extension Reactor {
   /// Bytes that wait to be written; 0 if the connection is gone.
   public func bufferedOutput(of id: ConnectionID) -> Int { usable(id)?.waiting ?? 0 }
 
+  /// Bytes that the kernel has taken so far; 0 if the connection is gone.
+  package func bytesSent(on id: ConnectionID) -> Int { usable(id)?.bytesSent ?? 0 }
+
   /// True until the connection is closed from either side.
   public func isOpen(_ id: ConnectionID) -> Bool { usable(id) != nil }
 

@@ -119,6 +119,7 @@ extension Reactor {
     switch result {
     case .moved(let amount):
       bufferedOutput -= amount
+      connection.bytesSent += amount
       if connection.state == .flushing && amount > 0 { connection.closeDeadline = now + Self.flushTimeout }
       connection.isBlockedOnWrite = connection.sendable > 0
     case .wouldBlock:

@@ -19,8 +19,6 @@ struct ClientConnections {
     var caller: Caller?
     /// The protocol version that was settled by the hello; who sends none speaks the first.
     var version: UInt16 = 1
-    /// Since when it has left more unread than it may.
-    var unreadSince: Moment?
     /// Its unanswered reads and writes, by their numbers.
     var timed: [UInt64: TimedRequest] = [:]
   }
@@ -86,18 +84,6 @@ struct ClientConnections {
   mutating func ended(request number: UInt64, on connection: ConnectionID) -> TimedRequest? {
     guard let index = byConnection.index(forKey: connection) else { return nil }
     return byConnection.values[index].timed.removeValue(forKey: number)
-  }
-
-  mutating func noteUnread(_ connection: ConnectionID, at now: Moment) {
-    guard byConnection[connection]?.unreadSince == nil else { return }
-    byConnection[connection]?.unreadSince = now
-  }
-  mutating func noteRead(_ connection: ConnectionID) { byConnection[connection]?.unreadSince = nil }
-
-  /// The connection that has read too little for longest, if that is since `moment` at least.
-  func unread(since moment: Moment) -> ConnectionID? {
-    let silent = byConnection.values.filter { $0.unreadSince.map { $0 <= moment } ?? false }
-    return silent.min { ($0.unreadSince ?? .never, $0.number) < ($1.unreadSince ?? .never, $1.number) }?.connection
   }
 
   /// Makes the connection's rest longer. Returns nil if it is closed.

@@ -37,11 +37,10 @@ final class NodeLoop: ReactorHandler {
   /// When a connection was last refused because of `max-connections`.
   private(set) var lastTurnedAway: Moment?
   var clientPortChecked = Moment.zero
-  /// Since when clients together have left more unread than they may.
-  private var unreadSince = Moment.never
+  var backlogReview = BacklogReview()
 
   private var inbox: [(link: LinkID, frame: PeerFrame, sender: TLSName?, refuser: NodeID?)] = []
-  private var requests: [(ClientToken, ClientRequest.Body, Caller?)] = []
+  private var requests: [(ClientToken, ClientRequest.Body, Caller?, timeLeft: Interval?)] = []
   var events: [ReplicaEvent] = []
   private var effects: [ReplicaEffect] = []
   private var messages: [ReactorMessage] = []
@@ -65,7 +64,8 @@ final class NodeLoop: ReactorHandler {
   /// Set when the store failed: the reason, for the supervisor.
   private(set) var failure: String?
 
-  static let clientOptions = ConnectionOptions(outputBytesMax: 64 << 20, outputBytesLow: RangeTurns.unreadMax)
+  /// No size of its backlog closes a client's connection. See ``BacklogReview``.
+  static let clientOptions = ConnectionOptions(outputBytesMax: .max, outputBytesLow: RangeTurns.unreadMax)
   /// A link whose machine is silent is dialled anew: the kernel alone would go on for minutes after a cut was mended.
   static let peerOptions = ConnectionOptions(outputBytesMax: 64 << 20, unacknowledgedMax: .seconds(2))
   private static let diskInterval = Interval.milliseconds(20)
@@ -74,8 +74,6 @@ final class NodeLoop: ReactorHandler {
   private static let requestsMax = 4_096
   /// And bytes of them: each value is hashed before anything else is known of it.
   private static let requestBytesMax = 8 << 20
-  /// Bytes of answers that all clients together may leave unread.
-  private static let unreadTotalMax = 256 << 20
   /// How long a graceful stop waits for leadership to be taken over.
   private static let stopPatience = Interval.seconds(2)
 
@@ -217,7 +215,7 @@ final class NodeLoop: ReactorHandler {
         if let (code, message) = refusal(of: request.body, by: caller) {
           refusals.append((token, code, message))
         } else {
-          requests.append((token, request.body, caller))
+          requests.append((token, request.body, caller, request.timeLeft))
         }
       } catch {
         // All callers of a gateway share its connection: one who asks for nonsense must not end it for the others.
@@ -242,7 +240,7 @@ final class NodeLoop: ReactorHandler {
   func drained(_ connection: ConnectionID) {
     // Read on with the others at the end of the turn, or it would be before them in each.
     crowded.append(connection)
-    clients.noteRead(connection)
+    replicas.congestedConnections.remove(clients.number(connection))
     begin(ranges.drained(clients.number(connection)))
   }
 
@@ -281,7 +279,7 @@ final class NodeLoop: ReactorHandler {
     if !refusals.isEmpty {
       for refusal in exchange(&refusals, with: []) { refuse(refusal.token, refusal.code, refusal.message) }
     }
-    for (token, body, caller) in requests { handle(token, body, caller, at: now) }
+    for (token, body, caller, timeLeft) in requests { handle(token, body, caller, timeLeft: timeLeft, at: now) }
     requests.clear()
     requestBytes = 0
     reportDisk(at: now)
@@ -294,7 +292,7 @@ final class NodeLoop: ReactorHandler {
     monitor(at: now)
     peers.dial(reactor, options: Self.peerOptions.loopbackOnly(if: context.tls == nil), at: now, tls: tlsOptions)
     stopIfDone(at: now)
-    relieve(at: now)
+    closeStalledClients(at: now)
     // The first of them had its turn, and the others may have had none.
     if !crowded.isEmpty { crowded.append(crowded.removeFirst()) }
     crowded += clients.takeRested(at: now)
@@ -306,24 +304,6 @@ final class NodeLoop: ReactorHandler {
     // An answer may have made room for a range that waits.
     guard events.isEmpty, refusals.isEmpty else { return now }
     return min(replicas.deadline, nextFragments, min(peers.nextDial, clients.firstEndOfRest, now + Self.diskInterval * 5))
-  }
-
-  /// Each connection may be within its own bound and all together hold more than the node has: a few hundred that ask for large rows
-  /// and read nothing were enough.
-  private func relieve(at now: Moment) {
-    guard reactor.bufferedOutput > Self.unreadTotalMax else { return unreadSince = .never }
-    unreadSince = min(unreadSince, now)
-    let patience = Interval.milliseconds(500)
-    guard now - unreadSince >= patience else { return }
-    // Where all are within their bounds there are too many of them.
-    let all = clients.all(but: [])
-    guard let connection = clients.unread(since: now - patience)
-      ?? all.max(by: { reactor.bufferedOutput(of: $0) < reactor.bufferedOutput(of: $1) })
-    else { return }
-    context.log.warning(
-      "\(connection) is closed: the client reads too slowly, and \(reactor.bufferedOutput >> 20) MiB of responses are waiting",
-      fact: "reads too little")
-    reactor.close(connection)
   }
 
   private func handlePeerFrames(at now: Moment) {
@@ -458,51 +438,56 @@ final class NodeLoop: ReactorHandler {
     var reply = version < 2 ? reply.forProtocol1 : version < 3 ? reply.forProtocol2 : version < 4 ? reply.forProtocol3 : reply
     if version < 4 { reply.withholdEncryptedValues() }
     if version >= 6, case .cluster = reply.body { reply.busyNodes = replicas.busyNodes }
-    // Thousands of watchers may share a connection. Their answers must not fill it until it is closed for everybody.
-    if case .changes(let page, _) = reply.body, !page.rows.isEmpty, reactor.bufferedOutput(of: connection) > 16 << 20 {
-      reply.body = .failed(Failure(code: .overloaded, outcome: .notApplied, message: "too many responses are waiting to be read; retry later"))
-    }
     if case .cut(let supplier, _) = reply.body { reply.body = .cut(supplier: supplier, keys: shownKeys[supplier]) }
     scratch.removeAll()
     QuartetWire.Frame.append(version < 3 ? withoutHostNames(reply) : reply, to: &scratch)
+    var readBytes: Int?
+    switch reply.body {
+    case .read, .changes: readBytes = scratch.count
+    default: break
+    }
+    // A read can be repeated, so a large answer to one is dropped while too many others are unsent.
+    if readBytes ?? 0 > RangeTurns.largeBytes, reactor.bufferedOutput(of: connection) > RangeTurns.unsentMax {
+      reply.body = .failed(.unreadAnswers)
+      scratch.removeAll()
+      QuartetWire.Frame.append(reply, to: &scratch)
+    }
     reactor.send(connection, contentsOf: scratch)
     let unread = reactor.bufferedOutput(of: connection)
     // Who does not read its answers is not heard further, or it would ask until it is cut off, and come again.
-    if unread > RangeTurns.unreadMax {
-      reactor.pauseReading(connection)
-      clients.noteUnread(connection, at: reactor.now)
-    }
+    if unread > RangeTurns.unreadMax { reactor.pauseReading(connection) }
+    if unread > RangeTurns.unsentMax { replicas.congestedConnections.insert(token.connection) }
     let refusal: FailureCode? = if case .failed(let failure) = reply.body { failure.code } else { nil }
     if let (kind, arrival) = clients.ended(request: token.number, on: connection) {
       context.metrics.recordRequest(kind, failure: refusal, took: Clock.now() - arrival)
     }
-    begin(ranges.answered(token, bytes: refusal == nil ? scratch.count : nil, unread: unread))
+    begin(ranges.answered(token, bytes: readBytes, unread: unread))
   }
 
   /// In the next turn, as this one's effects are being carried out.
   private func begin(_ questions: [RangeTurns.Question]) {
     for question in questions {
       if question.isOverdue(at: reactor.now) {
-        refusals.append((question.token, .overloaded, "too many range reads are queued on this connection; try again later"))
+        refusals.append((question.token, .overloaded, "too many large reads are queued on this connection; try again later"))
       } else {
         events.append(.client(question.token, question.body, question.caller))
       }
     }
   }
 
-  private func handle(_ token: ClientToken, _ body: ClientRequest.Body, _ caller: Caller?, at now: Moment) {
+  private func handle(_ token: ClientToken, _ body: ClientRequest.Body, _ caller: Caller?, timeLeft: Interval?, at now: Moment) {
     switch body {
     case .hello, .status, .identity, .genesis: answerOwn(token, body, at: now)
     case .backup(let wantsBase): hurryBackups(token, wantsBase: wantsBase)
-    case _ where RangeTurns.takesTurns(body):
+    case _ where ranges.takesTurns(body, on: token.connection):
       // It may have gone in the turn that brought its question, and is forgotten already.
       guard clients.connection(token.connection) != nil else { return }
       switch ranges.ask(RangeTurns.Question(token: token, body: body, asked: now, caller: caller)) {
       case .now: replicas.handle(.client(token, body, caller), at: now, into: &effects)
       case .later: break
-      case .never: refuse(token, .overloaded, "\(RangeTurns.waitingMax) range reads are already queued on this connection; try again later")
+      case .never: refuse(token, .overloaded, "too many large reads are queued on this connection; try again later")
       }
-    default: replicas.handle(.client(token, body, caller), at: now, into: &effects)
+    default: replicas.handle(.client(token, body, caller, timeLeft: timeLeft), at: now, into: &effects)
     }
   }
 }

@@ -5,6 +5,7 @@ import QuartetRights
 import QuartetWire
 
 /// Whose ranges are read next: a few of each connection and keyspace at a time, and none while it leaves unread what it was told.
+/// Reads of single keys take turns too, while a connection's answers to them are large.
 ///
 /// A range can keep a reader thread busy for a tenth of a second, and its answer can have megabytes. Twenty clients that
 /// asked for ranges and never read an answer once took two thirds of everybody else's writes.
@@ -29,6 +30,10 @@ struct RangeTurns {
 
   /// Bytes that may wait for a connection to read them, with what its ranges under way will add as far as can be told.
   static let unreadMax = 512 << 10
+  /// Bytes of large answers that a connection may have unsent. Half as many may be under way for single keys.
+  static let unsentMax = 16 << 20
+  /// The bytes from which an answer is large. All the smaller ones that a keyspace can have under way fit in memory.
+  static let largeBytes = 8 << 10
   /// Ranges of a connection that may wait.
   static let waitingMax = 1_024
   /// Ranges of a connection under way at once: of one whose answers are small, and of one that had none yet.
@@ -43,6 +48,7 @@ struct RangeTurns {
       var isStale: Bool
       /// A gateway's callers share its connection.
       var forwardedFor = ""
+      var isWide = true
 
       init(_ question: Question) {
         switch question.body {
@@ -50,6 +56,7 @@ struct RangeTurns {
           keyspace = name
           isStale = request.consistency != .linearizable
           forwardedFor = request.forwardedFor
+          isWide = request.query.isWide
           // Anybody else could get more lines by making up names.
           if let caller = question.caller, caller.principal.kind != .node { forwardedFor = "" }
         case .changes(let name, _, let consistency):
@@ -71,23 +78,26 @@ struct RangeTurns {
     private var waiting = 0
     /// What an answer has, about; nil before the first.
     private var answerBytes: Int?
+    /// The same for reads of single keys.
+    private(set) var rowBytes = 0
     private var unread = 0
 
-    private func hasTurn(_ line: Line) -> Bool {
-      let allowed = answerBytes.map { min(max(unreadMax / max($0, 1), 1), runningMax) } ?? runningAtFirst
-      return unread <= unreadMax && line.running < allowed
+    private func hasTurn(_ line: Line, _ name: Line.Name) -> Bool {
+      let ranges = answerBytes.map { min(max(unreadMax / max($0, 1), 1), runningMax) } ?? runningAtFirst
+      return unread <= unreadMax && line.running < (name.isWide ? ranges : unsentMax / 2 / max(rowBytes, largeBytes))
     }
 
     /// The line is not held while it is changed, or each change would copy it.
     private func isNext(_ name: Line.Name) -> Bool {
       let line = lines[name, default: Line()]
-      return line.waiting.isEmpty && hasTurn(line)
+      return line.waiting.isEmpty && hasTurn(line, name)
     }
 
     mutating func ask(_ question: Question) -> Turn {
       let name = Line.Name(question)
       let isFirst = isNext(name)
-      guard isFirst || waiting < waitingMax else { return .never }
+      // The lines of a gateway's other callers keep some places, however many one of them has taken.
+      guard isFirst || waiting + (lines[name]?.waiting.count ?? 0) < 2 * waitingMax else { return .never }
       guard isFirst else {
         lines[name, default: Line()].waiting.append(question)
         waiting += 1
@@ -103,11 +113,15 @@ struct RangeTurns {
     }
 
     mutating func answered(_ number: UInt64, _ bytes: Int?, _ unread: Int) -> [Question] {
-      guard let (name, count) = running[number] else { return [] }
+      guard let (name, count) = running[number] else {
+        if let bytes { rowBytes = max(bytes, rowBytes) }
+        return []
+      }
       running[number] = count > 1 ? (name, count - 1) : nil
       lines[name, default: Line()].running -= 1
       self.unread = unread
-      if let bytes { answerBytes = max(bytes, (answerBytes ?? 0) / 2) }
+      if let bytes, name.isWide { answerBytes = max(bytes, (answerBytes ?? 0) / 2) }
+      if let bytes, !name.isWide { rowBytes = max(bytes, rowBytes / 8 * 7) }
       return next(name)
     }
 
@@ -118,7 +132,7 @@ struct RangeTurns {
 
     private mutating func next(_ name: Line.Name) -> [Question] {
       var begun: [Question] = []
-      while let line = lines[name], begun.count < line.waiting.count, hasTurn(line) {
+      while let line = lines[name], begun.count < line.waiting.count, hasTurn(line, name) {
         begun.append(line.waiting[begun.count])
         begin(begun[begun.count - 1], name)
       }
@@ -132,10 +146,11 @@ struct RangeTurns {
 
   private var connections: [UInt64: Connection] = [:]
 
-  /// Whether a request may read many rows.
-  static func takesTurns(_ body: ClientRequest.Body) -> Bool {
+  /// Whether a request may read many rows, or is likely to have a large answer.
+  func takesTurns(_ body: ClientRequest.Body, on connection: UInt64) -> Bool {
     switch body {
-    case .read(_, let request): request.query.isWide
+    case .read(_, let request):
+      request.query.isWide || connections.index(forKey: connection).map { connections.values[$0].rowBytes > Self.largeBytes } == true
     // A watch has a line of its own.
     case .changes: body.wait <= .zero
     default: false
@@ -149,10 +164,13 @@ struct RangeTurns {
 
   /// A client was answered, whatever it had asked.
   /// - Parameters:
-  ///   - bytes: of the answer; nil: it was refused, which tells nothing of how large answers are.
+  ///   - bytes: of the answer to a read; nil for a refusal, which tells nothing of how large answers are.
   ///   - unread: bytes that wait for the connection to take them, these included.
   /// - Returns: ranges whose turn it is.
   mutating func answered(_ token: ClientToken, bytes: Int?, unread: Int) -> [Question] {
+    if let bytes, bytes > Self.largeBytes, connections.index(forKey: token.connection) == nil {
+      connections[token.connection] = Connection()
+    }
     // Every reply comes here, and changing a value through `dictionary[key]?` allocates.
     guard let index = connections.index(forKey: token.connection) else { return [] }
     return connections.values[index].answered(token.number, bytes, unread)

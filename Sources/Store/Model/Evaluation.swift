@@ -40,9 +40,12 @@ public struct Evaluation: Hashable, Sendable {
     package var keys = 0
     /// The encoded bytes of the rows that it fetched for its answer.
     package var bytes = 0
+    /// Its searches in the index of keys.
+    package var lookups = 0
+    /// The rows that it put or deleted.
+    package var changes = 0
 
-    /// Both as one figure, in keys. Fetching 256 bytes takes about as long as visiting a key.
-    package var total: Int { keys + bytes / 256 }
+    package init() {}
   }
 
   public init(effects: [StateEffect], result: CommandResult, revision: Revision, logTime: LogTime) {

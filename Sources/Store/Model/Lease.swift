@@ -68,6 +68,10 @@ extension CommandBody {
     if case .transaction(let transaction) = self { transaction.usesLeases } else { false }
   }
 
+  package var renewsLease: Bool {
+    if case .transaction(let transaction) = self, case .renew? = transaction.leaseStep { true } else { false }
+  }
+
   package var leaseProblem: String? {
     if case .transaction(let transaction) = self { transaction.leaseProblem } else { nil }
   }

@@ -52,7 +52,10 @@ struct LeaseRun {
       var found = state(id, head)
       found.keys = try rows(of: id, head).map(\.key)
       return success([found])
-    case .list: return success(view.leases().filter { $0.head.owner == caller }.map { state($0.id, $0.head) })
+    case .list:
+      let all = view.leases()
+      cost.keys += all.count
+      return success(all.filter { $0.head.owner == caller }.map { state($0.id, $0.head) })
     case .expire:
       let due = view.leases().filter { $0.head.expires < context.logTime }
       // Expire the leases of only one owner per entry. A revision records a single writer, and audit and revert must
@@ -92,14 +95,15 @@ struct LeaseRun {
         if let stamp, ordinal == 0 { effects.append(.stamp(stamp)) }
         effects.append(.delete(ordinal: ordinal, key: key, replaced: row))
         ordinal += 1
-        cost.keys += 1
+        cost.changes += 1
       }
       effects.append(.removeSession(id: id.rawValue))
     }
   }
 
   /// Returns the live rows that are still attached to the lease.
-  private func rows(of id: LeaseID, _ head: SessionHead) throws(StorageError) -> [(key: Key, row: RowHead)] {
+  private mutating func rows(of id: LeaseID, _ head: SessionHead) throws(StorageError) -> [(key: Key, row: RowHead)] {
+    cost.lookups += head.leasedKeys?.count ?? 0
     var found: [(key: Key, row: RowHead)] = []
     for key in head.leasedKeys ?? [] {
       if let row = try view.head(key), row.lease == id { found.append((key, row)) }

@@ -44,6 +44,8 @@ struct TransactionRun {
       succeeded = compare.holds(for: try view.head(compare.key))
     }
     let operations = succeeded ? transaction.success : transaction.failure
+    cost.lookups += transaction.compares.count + operations.count
+    defer { cost.changes = Int(ordinal) }
     for place in operations.indices {
       isAtLast = place == operations.count - 1
       if let refusal = try perform(operations[place], transaction.leases, context) {
@@ -111,6 +113,11 @@ struct TransactionRun {
     }
   }
 
+  /// Earlier steps split a range into parts, and each part is searched for by itself.
+  private mutating func chargeParts(of range: KeyRange) {
+    if range.onlyKey == nil { cost.lookups += overlay.segments(of: range, reverse: false).count }
+  }
+
   /// Counts the live keys of `range`. Returns nil if the count is left to the leader.
   private mutating func countKeys(_ range: KeyRange) throws(StorageError) -> Int? {
     if let key = range.onlyKey { return try head(key) == nil ? 0 : 1 }
@@ -160,6 +167,7 @@ struct TransactionRun {
     let allowed = Limits.rangeDeleteKeysMax - keysDeleted
     let keys = try heads(in: range, limit: allowed + 1)
     cost.keys += keys.count
+    chargeParts(of: range)
     guard keys.count <= allowed else { return .tooManyKeys }
     keysDeleted += keys.count
 
@@ -188,7 +196,7 @@ struct TransactionRun {
       return nil
     }
     let total: Int? = isPast ? try view.count(query.range, asOf: query.revision) : try countKeys(query.range)
-    if isPast { cost.keys += total ?? 0 }
+    if isPast { cost.keys += total ?? 0 } else { chargeParts(of: query.range) }
 
     // The rows are fetched even if the answer is open, because their size can refuse the transaction.
     var items: [KeyValue] = []

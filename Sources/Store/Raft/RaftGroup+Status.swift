@@ -32,6 +32,18 @@ extension RaftGroup {
 
   /// What the leader knows of its peers, sorted by replica id; empty at others.
   public var progress: [Progress] { role == .leader ? lead.peers : [] }
+
+  /// About how far the slowest follower has applied the log, of those that answer and are not being caught up.
+  package func appliedByFollowers(at now: Moment) -> LogIndex {
+    let following = progress.filter { peer in
+      peer.state == .replicate && peer.lastContact.map { now - $0 < timing.electionMax } == true
+    }
+    return following.map { peer in
+      let committed = min(peer.match, commit).rawValue
+      return LogIndex(committed - min(peer.unapplied, committed))
+    }.min() ?? commit
+  }
+
   public func progress(of peer: ReplicaID) -> Progress? {
     guard role == .leader, let place = lead.place(of: peer) else { return nil }
     return lead.peers[place]

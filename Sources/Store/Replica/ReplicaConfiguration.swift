@@ -31,7 +31,7 @@ public struct ReplicaConfiguration: Sendable {
   public var scrubPause: Interval?
   /// What groups keep, send and take on.
   public var capacity = Capacity()
-  /// Proposals without an answer, and reads, in one group.
+  /// The unapplied work of one group, as a number of plain puts, and its reads without an answer.
   public var proposalsWaiting = Limits.proposalsWaitingMax
   public var readsWaiting = Limits.readsWaitingMax
   /// Bytes of one chunk of a snapshot.

@@ -41,7 +41,7 @@ public enum ReplicaEvent: Sendable {
   /// A frame on a link that was greeted or welcomed.
   case received(LinkID, PeerFrame)
   /// Without a caller everything is allowed: the node has no TLS, or asks itself.
-  case client(ClientToken, ClientRequest.Body, Caller? = nil)
+  case client(ClientToken, ClientRequest.Body, Caller? = nil, timeLeft: Interval? = nil)
   /// Nobody waits for answers on this connection any more. Commands go on; their answers are dropped.
   case clientGone(connection: UInt64)
   /// The operations submitted under this number are durable.

@@ -7,7 +7,7 @@ public import QuartetWire
 
 extension Replicas {
   mutating func client(
-    _ token: ClientToken, _ body: ClientRequest.Body, _ caller: Caller?, at now: Moment,
+    _ token: ClientToken, _ body: ClientRequest.Body, _ caller: Caller?, timeLeft: Interval?, at now: Moment,
     into effects: inout [ReplicaEffect]
   ) {
     func allows(_ act: AccessRules.Act, in keyspace: String) -> Bool {
@@ -17,7 +17,8 @@ extension Replicas {
     }
     health.lastClientRequest = now
     switch body {
-    case .propose(let keyspace, let command): propose(token, keyspace, command, caller, at: now, into: &effects)
+    case .propose(let keyspace, let command):
+      propose(token, keyspace, command, caller, timeLeft: timeLeft, at: now, into: &effects)
     case .read(let keyspace, let request):
       guard allows(.read(request.query), in: keyspace) else { return }
       read(token, keyspace, request, by: caller, at: now, into: &effects)
@@ -66,11 +67,12 @@ extension Replicas {
   }
 
   mutating func clientGone(_ connection: UInt64) {
+    congestedConnections.remove(connection)
     for slot in groups.indices {
       groups[slot].proposals.drop(connection: connection)
       groups[slot].reads.drop(connection: connection)
       groups[slot].completions.drop(connection: connection)
-      _ = groups[slot].windows.takeWaiting { $0.client.connection == connection }
+      _ = groups[slot].admission.takeWaiting { $0.client.connection == connection }
     }
   }
 

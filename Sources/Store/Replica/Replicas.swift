@@ -49,6 +49,8 @@ public struct Replicas: Sendable {
   var health = HealthState()
   /// The shell keeps it up to date.
   package var clientPort = ClientPortState()
+  /// The connections that have too many answers to read. The shell keeps it up to date.
+  package var congestedConnections: Set<UInt64> = []
   var isStopping = false
   /// A human's clock, told by the shell each turn; what entries are stamped with comes of it. In the log it orders and expires
   /// nothing.
@@ -147,7 +149,8 @@ public struct Replicas: Sendable {
     case .reached(let link, let address): if let node = links.node(of: link) { control.reached[node] = address }
     case .linkClosed(let link): links.close(link)
     case .received(let link, let frame): received(link, frame, at: now, into: &effects)
-    case .client(let token, let body, let caller): client(token, body, caller, at: now, into: &effects)
+    case .client(let token, let body, let caller, let timeLeft):
+      client(token, body, caller, timeLeft: timeLeft, at: now, into: &effects)
     case .clientGone(let connection): clientGone(connection)
     case .logDone(let sequence): logDone(sequence, at: now, into: &effects)
     case .stateDone(let done): stateDone(done, at: now, into: &effects)
@@ -166,6 +169,7 @@ public struct Replicas: Sendable {
   public mutating func endTurn(at now: Moment, into effects: inout [ReplicaEffect]) {
     // Most turns are about one group, and every one of them looks at all.
     for slot in groups.indices {
+      if groups[slot].mayAdmitMore { releaseWrites(slot, at: now, into: &effects) }
       if !groups[slot].queuedProposals.isEmpty { proposeQueued(slot, at: now, into: &effects) }
       if !groups[slot].reads.queued.isEmpty { askForQueuedReads(slot, at: now, into: &effects) }
       if groups[slot].watches.isInUse { tendWatches(slot, at: now, into: &effects) }
@@ -253,7 +257,6 @@ public struct Replicas: Sendable {
     // What an earlier leadership knew of the others' states is old.
     if case .becameRole(.leader, _) = note {
       groups[slot].sick.removeAll()
-      groups[slot].pace = ProposalPace()
       groups[slot].drive = MembershipDrive(elected: now)
     }
   }
@@ -354,7 +357,7 @@ public struct Replicas: Sendable {
     for slot in groups.indices {
       retryReads(slot, at: now, into: &effects)
       refuseStarvedReads(slot, at: now, into: &effects)
-      releaseWrites(slot, at: now, into: &effects)
+      tendAdmission(slot, at: now, into: &effects)
       if groups[slot].completions.historyKeptAfter != nil { keepHistory(slot, into: &effects) }
       if groups[slot].watches.isInUse { endWaits(slot, at: now, into: &effects) }
       expireLeases(slot, at: now)

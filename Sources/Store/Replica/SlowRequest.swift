@@ -26,9 +26,8 @@ public struct SlowRequest: Hashable, Sendable {
     case range = "range read"
   }
 
-  /// The least cost and duration of a slow log entry. They are lower than a read's, because an entry holds up the
-  /// writes of all keyspaces.
-  static let costOfEntry: Int = 5_000
+  /// A costly log entry is slow if it takes this long. A read may take longer, because an entry holds up the writes of
+  /// all keyspaces.
   static let durationOfEntry: Interval = .milliseconds(100)
 
   package static func isSlowRead(keysVisited: Int, duration: Interval) -> Bool {

@@ -7,6 +7,8 @@ public struct ClientRequest: Hashable, Sendable {
   /// Chosen by the client, unique among its unanswered requests on this connection.
   public var number: UInt64
   public var body: Body
+  /// For a write: how much longer its caller will wait. Only nodes of protocol 8 or later are sent it.
+  package var timeLeft: Interval?
   public init(number: UInt64, body: Body) {
     self.number = number
     self.body = body

@@ -10,15 +10,21 @@ import QuartetModel
 /// | … | genesis: the record (blob). digest: keyspace, the query. transfer: keyspace, node |
 /// | … | changes: keyspace, the query, consistency. cut: the cut. backup: wants a base (1) |
 /// | … | version 7 of a read: the same, and then the caller for whom it is forwarded |
+/// | … | version 8 of propose: the same, and then the time left in milliseconds (4) |
 ///
 /// The form of hello never changes.
 extension ClientRequest: WireForm {
-  /// The version of every request that this program writes, except for a forwarded read.
+  /// The version of every request that this program writes, except for a forwarded read and a write with its time left.
   public static let version: UInt16 = 1
   package static let forwardedVersion: UInt16 = 7
+  package static let timedVersion: UInt16 = 8
 
   private var versionNeeded: UInt16 {
-    if case .read(_, let read) = body, !read.forwardedFor.isEmpty { Self.forwardedVersion } else { Self.version }
+    switch body {
+    case .read(_, let read) where !read.forwardedFor.isEmpty: Self.forwardedVersion
+    case .propose where timeLeft != nil: Self.timedVersion
+    default: Self.version
+    }
   }
 
   public func encode(into writer: inout ByteWriter) {
@@ -30,6 +36,7 @@ extension ClientRequest: WireForm {
     case .propose(let keyspace, let command):
       writer.text(keyspace)
       writer.blob(command)
+      if let timeLeft { writer.u32(UInt32(clamping: timeLeft.milliseconds)) }
     case .read(let keyspace, let read):
       writer.text(keyspace)
       read.write(to: &writer)
@@ -58,12 +65,17 @@ extension ClientRequest: WireForm {
     var reader: ByteReader = payload
     let tag = try reader.u8("request kind")
     let version = try reader.u16("request version")
-    guard version == Self.version || version == Self.forwardedVersion else { throw .unknownVersion(version) }
+    guard version == Self.version || version == Self.forwardedVersion || version == Self.timedVersion else {
+      throw .unknownVersion(version)
+    }
     number = try reader.u64("request number")
     body = try Body(tag: tag, from: &reader)
     if version == Self.forwardedVersion, case .read(let keyspace, var read) = body {
       read.forwardedFor = try reader.text("read's caller", limit: Principal.bytesMax)
       body = .read(keyspace: keyspace, read)
+    }
+    if version == Self.timedVersion, case .propose = body {
+      timeLeft = .milliseconds(Int64(try reader.u32("write's time left")))
     }
     guard version == versionNeeded else { throw .invalid(field: "request version") }
     try reader.finish()

@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetClientCore
 import QuartetModel
+import QuartetRights
 import QuartetWire
 
 /// A client that runs the production client machine: several calls at a time over connections that break.
@@ -19,6 +20,10 @@ final class MachineClient {
   /// The nodes that relay some of those links.
   var relays: [UInt64: Int] = [:]
   var nextTick = Moment.never
+  /// Whom the nodes take it for. Without one, they run as without TLS.
+  var caller: Caller?
+  /// It takes the results instead of the world, for a test that makes the calls itself.
+  var onFinish: ((UInt64, Result<ClientReply, CallFailure>) -> Void)?
 
   init(
     addresses: [String], nation: Nation, width: Int, isRoaming: Bool, sessionTimeToLive: Interval, seed: UInt64

@@ -71,6 +71,9 @@ final class SimulatedNode {
 
   var log = LogDevice()
   var state = StateDevice()
+  /// If set, applying takes this long for each byte of work, in addition to the time that is drawn.
+  var timePerWork: Interval?
+  var workApplied = 0
   var diskFactor: Int64 = 1
   /// Its disk has little room left.
   var isLow = false

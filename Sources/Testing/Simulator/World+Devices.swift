@@ -183,6 +183,9 @@ extension World {
     nodes[node].state.isFull = false
     nodes[node].state.queue.removeFirst()
     nodes[node].state.isBusy = false
+    if let time = nodes[node].timePerWork, case .applied(let report)? = done {
+      return finishApplying(node, report, at: now + time * Int64(report.work))
+    }
     if let done { stateDone(node, done) }
     // The process may have gone by that.
     guard isCurrent(node, incarnation) else { return }
@@ -195,6 +198,16 @@ extension World {
     } catch {
       stateFailed(node, error)
     }
+  }
+
+  /// The cost of a batch is known only once it has run, so the report is held back and the device stays busy.
+  private func finishApplying(_ node: Int, _ report: ApplyReport, at end: Moment) {
+    observeStateWorked(node, .applied(report))
+    nodes[node].workApplied += report.work
+    nodes[node].state.isBusy = true
+    nodes[node].state.queue.insert(.housekeeping, at: 0)
+    queue.schedule(.event(node: node, incarnation: nodes[node].incarnation, .stateDone(.applied(report))), at: end)
+    queue.schedule(.stateWorked(node: node, incarnation: nodes[node].incarnation), at: end)
   }
 
   /// A thread of its own checks received snapshots, while the state's goes on.

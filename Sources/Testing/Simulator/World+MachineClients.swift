@@ -192,7 +192,8 @@ extension World {
       let body = ClientReply.Body.hello(version: Versions.protocolRange.upperBound)
       return replyLeavesOnConnection(id, ClientReply(number: request.number, header: header, body: body))
     }
-    arrive(connection.node, .client(ClientToken(connection: id, number: request.number), request.body))
+    let token = ClientToken(connection: id, number: request.number)
+    arrive(connection.node, .client(token, request.body, clients[connection.client].machine?.caller, timeLeft: request.timeLeft))
   }
 
   func replyLeavesOnConnection(_ id: UInt64, _ reply: ClientReply) {
@@ -212,6 +213,7 @@ extension World {
   // MARK: Ends of calls
 
   private func finished(_ position: Int, _ call: UInt64, _ result: Result<ClientReply, CallFailure>) {
+    if let onFinish = clients[position].machine?.onFinish { return onFinish(call, result) }
     if let watcher = watchers[position] { return polled(position, watcher, result) }
     if let holder = holders[position] { return held(position, holder, result) }
     guard let pending = clients[position].machine?.calls.removeValue(forKey: call) else {

@@ -29,7 +29,7 @@ extension World {
   /// The process is about to take up an event.
   func observeAsked(_ node: Int, _ event: ReplicaEvent) {
     switch event {
-    case .client(let token, let body, _): observe(.asked(node: node, token, body))
+    case .client(let token, let body, _, _): observe(.asked(node: node, token, body))
     case .clientGone(let connection): observe(.hungUp(node: node, connection: connection))
     case .disk(let report):
       let since = nodes[node].knowsOfMissingFilesSince ?? reading(node)

@@ -77,6 +77,8 @@ final class FakeCluster {
   var overload = 0
   /// Every proposal is refused, because the caller has met its share of bytes.
   var isOverRate = false
+  /// The callers whose writes wait at the leader for ever.
+  var heldCallers: Set<String> = []
   /// One in so many answers comes twice; 0: none.
   var duplication = 0
   /// A node that has no time for reads.
@@ -442,6 +444,9 @@ final class FakeCluster {
       guard servers[server].leader == server else {
         let hint = servers[server].leader.map { servers[$0].name } ?? ""
         return answer(server, link, request.number, failure(hint.isEmpty ? .unavailable : .notLeader, "", leader: hint))
+      }
+      if !heldCallers.isEmpty, let actor = (try? Command(bytes: command))?.envelope.actor, heldCallers.contains(actor.principal) {
+        return
       }
       if isOverRate {
         overloads += 1

@@ -99,10 +99,12 @@ struct CallQueueTests {
     for id in UInt64(1)...3 { queue.append(CallID(id)) { _ in true } }
     queue.noteEnded()
     #expect(queue.waiting == 2)
-    #expect(queue.popFirst { $0 != CallID(1) } == CallID(2))
-    #expect(queue.popFirst { $0 != CallID(1) } == CallID(3))
+    for id in UInt64(2)...3 {
+      #expect(queue.first { $0 != CallID(1) } == CallID(id))
+      queue.removeFirst()
+    }
     #expect(queue.isEmpty)
-    #expect(queue.popFirst { _ in true } == nil)
+    #expect(queue.first { _ in true } == nil)
   }
 
   @Test("While nothing is taken out, calls that came and ended leave no more than a thousand ids behind")

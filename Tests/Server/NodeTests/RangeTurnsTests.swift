@@ -89,6 +89,25 @@ import QuartetWire
     #expect(turns.answered(Self.question(1).token, bytes: 300 << 10, unread: 0).isEmpty == (begun.count > 1))
   }
 
+  @Test("reads of single keys take turns while their answers are large, each caller's by themselves")
+  func largeRows() {
+    func get(_ number: UInt64, for caller: String) -> RangeTurns.Question {
+      var read = ReadRequest(consistency: .linearizable, query: .rows([Key("k")], revision: .zero))
+      read.forwardedFor = caller
+      return RangeTurns.Question(token: ClientToken(connection: 1, number: number), body: .read(keyspace: "wales", read), asked: .zero)
+    }
+    var turns = RangeTurns()
+    #expect(!turns.takesTurns(get(1, for: "heavy").body, on: 1))
+    _ = turns.answered(get(1, for: "heavy").token, bytes: 1 << 20, unread: 0)
+    #expect(turns.takesTurns(get(2, for: "heavy").body, on: 1) && !turns.takesTurns(get(2, for: "heavy").body, on: 2))
+    #expect((2...2_000).filter { turns.ask(get($0, for: "heavy")) == .now }.count == 8)
+    for number in UInt64(3_000)..<3_050 {
+      #expect(turns.ask(get(number, for: "light")) == .now)
+      _ = turns.answered(get(number, for: "light").token, bytes: 100, unread: 0)
+    }
+    #expect(!turns.takesTurns(get(1, for: "light").body, on: 1))
+  }
+
   @Test("one key is no range, whatever its bound looks like")
   func wide() {
     func isWide(_ range: KeyRange) -> Bool {

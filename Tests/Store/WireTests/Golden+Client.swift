@@ -12,6 +12,7 @@ extension Golden {
         keyspace: "wales", ChangeQuery(range: KeyRange(prefix: "q/"), after: Revision(40), through: Revision(99)),
         .linearizable)),
     Sample("read-forwarded", ClientRequest(number: 1, body: .read(keyspace: "wales", forwardedRead)), version: 7),
+    Sample("propose-timed", timedProposal, version: 8),
     request("backup", .backup(wantsBase: true)),
     request("cut", .cut(SupplierCut(supplier: "b", purpose: .drill))),
     request("propose", .propose(keyspace: "wales", command: [1, 2, 3])),
@@ -181,6 +182,12 @@ extension Golden {
     var status = statusWithCallers
     status.detail?.facts?.certificates = CertificateReport(holders: [holder], overflowed: ["b/person/"])
     return status
+  }
+
+  private static var timedProposal: ClientRequest {
+    var request = ClientRequest(number: 1, body: .propose(keyspace: "wales", command: [1, 2, 3]))
+    request.timeLeft = .milliseconds(4_990)
+    return request
   }
 
   private static var forwardedRead: ReadRequest {

@@ -37,7 +37,11 @@ extension Replicas {
       shortage =
         idempotencyKeyShortage(slot, command, share) ?? reserveSessionOrLease(slot, for: command, share, at: now)
     }
-    guard let shortage else { return true }
+    guard let shortage else {
+      let index = nextIndex(slot)
+      groups[slot].spending[share.name, default: Spending()].noteProposal(costing: cost, atRate: rate, as: index)
+      return true
+    }
 
     let check = RepeatChecks.PendingRetryCheck(
       client: token, name: share.name, resource: shortage.exceededResource, bodyChecksum: command.bodyChecksum,
@@ -135,7 +139,7 @@ extension Replicas {
       let plan = check.wideTransaction.flatMap({ AnswerCompletion(of: $0, succeeded: succeeded, at: revision) })
     {
       let requester = Requester.name(check.name)
-      guard groups[slot].completions.hasRoom(for: WriteWindows.Owner(requester: requester, isWide: true)) else {
+      guard groups[slot].completions.hasRoom(for: requester) else {
         return refuse(slot, check, at: now, into: &effects)
       }
       return complete(

@@ -28,6 +28,9 @@ struct Spending: Sendable {
   /// The renewals and closings that have bypassed the rate limit since `passedSince`.
   private var passed: Set<RenewalOrClose> = []
   private var passedSince: Moment = .zero
+  /// The last write that used up the burst allowance by itself, and the debt that it added.
+  private var oversized: (index: LogIndex, debt: Interval)?
+  private var nextRefund: Moment = .zero
   private(set) var refusals: UInt64 = 0
   private(set) var lastActive: Moment = .zero
 
@@ -52,6 +55,20 @@ struct Spending: Sendable {
       bytesOfWindow = 0
     }
     bytesOfWindow += cost
+  }
+
+  mutating func noteProposal(costing cost: Int, atRate rate: Int, as index: LogIndex) {
+    let debt: Interval = min(Self.time(for: cost, atRate: rate), Self.debtMax)
+    if debt > Self.advance { oversized = (index, debt) }
+  }
+
+  /// Cancels the debt of an oversized write that has failed its compares. Otherwise that debt would refuse the request's
+  /// second commit, however long its caller had waited before the first. The next refund comes no sooner than the debt
+  /// would have been paid, so that failing writes stay limited.
+  mutating func refundFailedWrite(at index: LogIndex, now: Moment) {
+    guard let oversized, oversized.index == index, now >= nextRefund else { return }
+    paidUntil = paidUntil - oversized.debt
+    nextRefund = now + oversized.debt
   }
 
   /// Returns the mean write rate over the last five to ten seconds.

@@ -64,7 +64,9 @@ public enum Applier {
       var isHeld = batch.isHeld
       for (place, entry) in batch.entries.enumerated() {
         try requireApplicable(entry)
-        report.hasEndedEarly = batch.mayEndEarly && place > 0 && cost >= context.countedKeysMax
+        // The first entries are answered only when the batch ends. Plain writes never end one, as they gain from its size.
+        let isLong = report.work - place * 2 * UnappliedWork.plainWrite >= Limits.transactionBytesMax
+        report.hasEndedEarly = batch.mayEndEarly && place > 0 && (isLong || cost >= context.countedKeysMax)
         if report.hasEndedEarly { break }
         guard entry.kind == .command else {
           applyWithoutCommand(entry)
@@ -142,7 +144,9 @@ public enum Applier {
         try store.apply(evaluator.evaluation.effects, revision: context.revision)
       } catch { throw .storage(error) }
       context.header.absorb(evaluator.evaluation.effects, revision: context.revision)
-      cost += evaluator.evaluation.cost.total
+      // Fetching 256 bytes counts as much as visiting a key.
+      cost += evaluator.evaluation.cost.keys + evaluator.evaluation.cost.bytes / 256
+      report.work += entry.payload.count + evaluator.evaluation.cost.work
       report.note(evaluator.evaluation, of: logged, as: entry.id, wantsResult: entry.index >= resultsFrom)
       finish(entry, chainHead: evaluator.chainHead(after: context.header.chainHead, entryHash: entry.hash))
     }
@@ -167,14 +171,10 @@ extension ApplyReport {
         }
       }
     }
-    if evaluation.cost.total >= SlowRequest.costOfEntry {
-      costly.append(
-        CostlyEntry(
-          id: id, writer: logged.writer.name, isWide: logged.transaction.map(WriteWindows.isWide) == true,
-          keysVisited: evaluation.cost.keys))
-    }
     guard wantsResult else { return }
-    results.append(Applied(id: id, revision: evaluation.revision, logTime: evaluation.logTime, result: evaluation.result))
+    var applied = Applied(id: id, revision: evaluation.revision, logTime: evaluation.logTime, result: evaluation.result)
+    applied.cost = evaluation.cost
+    results.append(applied)
     guard case .appliedBefore(let revision, let succeeded) = evaluation.result,
       let plan = logged.transaction.flatMap({ AnswerCompletion(of: $0, succeeded: succeeded, at: revision) })
     else { return }

@@ -37,7 +37,8 @@ public struct ApplyReport: Hashable, Sendable {
   var firstLeaseEnd: LogTime??
   var holdingChanges: [HoldingChange] = []
   var open: [EntryID: OpenAnswer] = [:]
-  var costly: [CostlyEntry] = []
+  /// The work of the entries that were applied, with their bytes.
+  package var work = 0
   var hasEndedEarly = false
   public init(group: GroupID, header: StateHeader, results: [Applied], digests: [DigestAt]) {
     self.group = group
@@ -46,11 +47,18 @@ public struct ApplyReport: Hashable, Sendable {
     self.digests = digests
   }
 
+  /// The results are those of consecutive entries.
+  func result(at index: LogIndex) -> Applied? {
+    guard let first = results.first?.id.index, index >= first, index - first < results.count else { return nil }
+    return results[Int(index - first)]
+  }
+
   public struct Applied: Hashable, Sendable {
     public var id: EntryID
     public var revision: Revision
     public var logTime: LogTime
     public var result: CommandResult
+    var cost = Evaluation.Cost()
     public init(id: EntryID, revision: Revision, logTime: LogTime, result: CommandResult) {
       self.id = id
       self.revision = revision
@@ -62,13 +70,6 @@ public struct ApplyReport: Hashable, Sendable {
   struct OpenAnswer: Hashable, Sendable {
     var plan: AnswerCompletion
     var writer: String
-  }
-  struct CostlyEntry: Hashable, Sendable {
-    var id: EntryID
-    /// It is empty without TLS, and below feature level 2.
-    var writer: String
-    var isWide: Bool
-    var keysVisited: Int
   }
   public struct DigestAt: Hashable, Sendable {
     public var index: LogIndex

@@ -12,18 +12,30 @@ struct CompletionTable: Sendable {
     var clients: [ClientToken]
   }
 
-  /// With this many completions under way, a caller's further transactions over ranges wait.
-  static let perCallerMax: Int = 16
+  /// The most answers of a keyspace that are open or may be left open. Each takes a slice of the readers at a time.
+  private static let openMax: Int = 2 * ReadScheduler.slicesPerCaller
 
   private(set) var pending: [Pending] = []
+  /// The unapplied transactions whose answers may be left open.
+  private var expected: [(index: LogIndex, requester: Requester)] = []
   /// The last limit that the state thread was given for deleting compacted rows. It is nil until this replica has
   /// proposed a transaction over ranges.
   var historyKeptAfter: Revision?
 
   var oldestRevision: Revision? { pending.map(\.plan.oldestRevision).min() }
 
-  func hasRoom(for owner: WriteWindows.Owner) -> Bool {
-    !owner.isWide || pending.count { $0.requester == owner.requester } < Self.perCallerMax
+  /// A caller's own answers count twice, so that it leaves as many places to others as it takes.
+  func hasRoom(for requester: Requester) -> Bool {
+    let all: Int = pending.count + expected.count
+    guard all < Self.openMax else { return false }
+    return all + pending.count { $0.requester == requester } + expected.count { $0.requester == requester }
+      < Self.openMax
+  }
+
+  mutating func expect(at index: LogIndex, for requester: Requester) { expected.append((index, requester)) }
+
+  mutating func expectOnly(after applied: LogIndex, before next: LogIndex) {
+    expected.removeAll { $0.index <= applied || $0.index >= next }
   }
 
   func isAwaited(_ job: UInt64) -> Bool { pending.contains { $0.job == job && !$0.clients.isEmpty } }

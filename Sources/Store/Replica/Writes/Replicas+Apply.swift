@@ -19,7 +19,9 @@ extension Replicas {
   private mutating func apply(_ slot: Int, _ entries: [Entry], at now: Moment, into effects: inout [ReplicaEffect]) {
     groups[slot].isApplying = true
     groups[slot].applyBegan = now
-    var batch = ApplyBatch(group: groups[slot].group, entries: entries, resultsFrom: groups[slot].proposals.first)
+    // A write is charged its real work even if its caller has gone.
+    let (awaited, charged) = (groups[slot].proposals.first, groups[slot].unapplied.firstIndex)
+    var batch = ApplyBatch(group: groups[slot].group, entries: entries, resultsFrom: awaited.map { min($0, charged ?? $0) } ?? charged)
     batch.wantsKeys = groups[slot].watches.isInUse
     batch.isHeld = groups[slot].commits.holds(entries, at: now)
     batch.mayEndEarly = true
@@ -125,14 +127,13 @@ extension Replicas {
     if report.hasEndedEarly { groups[slot].gatheredBytes = HostedGroup.batchBytes }
     // A replica that applies entries needs no snapshot.
     if groups[slot].snapshotFailure?.receivers.isEmpty == true { groups[slot].snapshotFailure = nil }
-    noteCostlyEntries(slot, report, at: now, into: &effects)
+    settleCharges(slot, report, at: now, into: &effects)
     groups[slot].watches.applied(from: before.revision, through: groups[slot].revision, changing: report.changedKeys)
     groups[slot].leaseTimer.applied(report, at: now)
     groups[slot].holdings.applied(report, at: now)
     if report.firstLeaseEnd != nil { expireLeases(slot, at: now) }
     groups[slot].raft.markApplied(min(groups[slot].applied, groups[slot].applicable))
     let settled = groups[slot].proposals.settle(through: groups[slot].applied, results: report.results)
-    groups[slot].pace.settled(settled.count, leaving: waitingProposals(slot), at: now)
     for (client, fate) in settled {
       if !report.open.isEmpty, case .applied(let applied) = fate, let open = report.open[applied.id] {
         complete(
@@ -142,7 +143,6 @@ extension Replicas {
         settle(slot, client, fate, into: &effects)
       }
     }
-    releaseWrites(slot, at: now, into: &effects)
     runReady(slot, at: now, into: &effects)
     guard !report.digests.isEmpty, nodeAvailability.allows(.communicate), groups[slot].raft.hasCommittedInEra else { return }
     for digest in report.digests {

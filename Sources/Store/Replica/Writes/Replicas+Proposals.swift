@@ -3,75 +3,67 @@ import QuartetBase
 import QuartetModel
 import QuartetRaft
 import QuartetRights
-import QuartetWire
+package import QuartetWire
 
 extension Replicas {
-  /// - Parameter hasWaited: whether its window has just released the write.
+  /// Returns whether the write was added to the turn's proposals. Otherwise it waits for its turn, or is refused.
+  /// - Parameter admitted: the write as it has waited, if its turn has just come.
+  @discardableResult
   mutating func propose(
-    _ token: ClientToken, _ keyspace: String, _ bytes: [UInt8], _ caller: Caller?, hasWaited: Bool = false,
-    at now: Moment, into effects: inout [ReplicaEffect]
-  ) {
-    guard let slot = serving(token, keyspace, into: &effects) else { return }
-    // First of all: what a deposed leader still waits for is no reason to keep a client that must go elsewhere. One that
-    // was removed and never told may wait for ever.
-    guard groups[slot].raft.role == .leader else {
-      reply(slot, token, failure(slot, .notLeader(hint: groups[slot].raft.leader)), into: &effects)
-      return
-    }
-    let allowed = min(configuration.proposalsWaiting, groups[slot].pace.allowed)
-    guard waitingProposals(slot) + groups[slot].queuedTokens.count < allowed else {
-      reply(slot, token, failure(slot, .overloaded), into: &effects)
-      return
-    }
-    if isStopping, !groups[slot].raft.awaitsSuccessor {
-      reply(
-        slot, token,
-        Failure(
-          code: .unavailable, outcome: .notApplied,
-          message: "node \(configuration.node) is stopping; another node will take over as leader"),
-        into: &effects)
-      return
-    }
-    if disk.isFull {
-      reply(
-        slot, token,
-        Failure(
-          code: .diskFull, outcome: .notApplied,
-          message: "node \(configuration.node) has no disk space left; another node will take over as leader"),
-        into: &effects)
-      return
-    }
-    // The keyspace may have reached a level before this node has heard of the control row.
-    groups[slot].raft.featureLevel = max(groups[slot].raft.featureLevel, groups[slot].header.featureLevel)
+    _ token: ClientToken, _ keyspace: String, _ bytes: [UInt8], _ caller: Caller?, timeLeft: Interval? = nil,
+    admitted: AdmissionQueue.Write? = nil, at now: Moment, into effects: inout [ReplicaEffect]
+  ) -> Bool {
+    guard let slot = serving(token, keyspace, into: &effects) else { return false }
     let sender = caller
     var caller = caller
-    var command: Command?
-    if let refusal = inadmissible(bytes, slot, &command, &caller, at: now, into: &effects) {
+    var decoded: Command?
+    if let refusal = refusalOfAllWrites(slot) ?? inadmissible(bytes, slot, &decoded, &caller, at: now, into: &effects) {
       reply(slot, token, refusal, into: &effects)
-      return
+      return false
     }
-    let owner = command.flatMap { windowOwner(slot, of: $0, from: token, by: caller) }
-    if let owner {
-      let write = WriteWindows.Write(client: token, command: bytes, caller: sender, arrived: now)
-      if !hasWaited, hold(slot, write, of: owner, into: &effects) { return }
-      if owner.isWide { keepHistory(slot, into: &effects) }
+    guard let command = decoded else { preconditionFailure("an admissible command was not decoded") }
+    if congestedConnections.contains(token.connection), case .transaction(let transaction) = command.body,
+      transaction.returnsRows
+    {
+      reply(slot, token, .unreadAnswers, into: &effects)
+      return false
     }
+    groups[slot].unapplied.capacity = configuration.proposalsWaiting * UnappliedWork.plainWrite
+    let write =
+      admitted
+      ?? pendingWrite(slot, command, bytes: bytes, from: token, sender: sender, caller: caller, timeLeft: timeLeft, at: now)
+    guard admitted != nil || admit(slot, write, at: now, into: &effects) else { return false }
     var bytes = bytes
-    if let caller, let command, groups[slot].raft.featureLevel >= 2 {
-      guard admitByShare(slot, token, command, bytes: bytes.count, by: caller, at: now, into: &effects) else { return }
+    if let caller, groups[slot].raft.featureLevel >= 2 {
+      guard admitByShare(slot, token, command, bytes: bytes.count, by: caller, at: now, into: &effects) else { return false }
       let uncounted = command.body.openedResource == nil ? 0 : groups[slot].uncountedLeases
       bytes = LoggedCommand.payload(of: bytes, by: caller.writer, uncountedLeases: UInt32(uncounted))
     }
-    if let owner { groups[slot].windows.noteProposal(of: owner, as: nextIndex(slot), bytes: bytes.count, at: now) }
+    noteProposal(slot, of: write, at: now, into: &effects)
     groups[slot].queuedProposals.append(
       Proposal(payload: bytes, wallTime: clusterTime(slot), token: UInt64(groups[slot].queuedTokens.count)))
     groups[slot].queuedTokens.append(token)
+    return true
   }
 
-  /// Writes in the log whose callers wait. What an earlier leadership left in the table may stand for entries that are gone:
-  /// it is settled when the log reaches their places again, and if it counted here it could keep the log from ever doing so.
-  func waitingProposals(_ slot: Int) -> Int {
-    min(groups[slot].proposals.count, Int(groups[slot].raft.lastIndex - groups[slot].applied))
+  /// Why this node takes no write now; nil when it does.
+  private mutating func refusalOfAllWrites(_ slot: Int) -> Failure? {
+    // First of all: what a deposed leader still waits for is no reason to keep a client that must go elsewhere. One that
+    // was removed and never told may wait for ever.
+    guard groups[slot].raft.role == .leader else { return failure(slot, .notLeader(hint: groups[slot].raft.leader)) }
+    if isStopping, !groups[slot].raft.awaitsSuccessor {
+      return Failure(
+        code: .unavailable, outcome: .notApplied,
+        message: "node \(configuration.node) is stopping; another node will take over as leader")
+    }
+    if disk.isFull {
+      return Failure(
+        code: .diskFull, outcome: .notApplied,
+        message: "node \(configuration.node) has no disk space left; another node will take over as leader")
+    }
+    // The keyspace may have reached a level before this node has heard of the control row.
+    groups[slot].raft.featureLevel = max(groups[slot].raft.featureLevel, groups[slot].header.featureLevel)
+    return nil
   }
 
   /// Why a command must not enter the log; nil when it may.
@@ -212,4 +204,10 @@ extension Replicas {
       cluster: genesis?.cluster ?? .zero, term: 0, time: clock.time(wallTime, after: .zero))
     effects.append(.reply(token, ClientReply(number: token.number, header: header, body: body)))
   }
+}
+
+extension Failure {
+  /// The refusal of a request whose answer may be large, on a connection that has too many answers to read.
+  package static let unreadAnswers = Failure(
+    code: .overloaded, outcome: .notApplied, message: "too many responses are waiting to be read; retry later")
 }

@@ -15,8 +15,10 @@ struct AnsweredWhenKnown: Rule {
     var asked: Moment
     /// Once it is in the log.
     var index: LogIndex?
-    /// Its caller hung up in the turn that took it up. It needs no answer, but its entry must not be taken for a retry's.
+    /// Its caller has hung up. It needs no answer, but its entry must not be taken for a retry's.
     var isAbandoned = false
+    /// An entry with its bytes was written while another copy waited too, so its index is not known.
+    var isAmbiguous = false
   }
   private var open = ByReplica<[Proposal]>([])
 
@@ -25,10 +27,7 @@ struct AnsweredWhenKnown: Rule {
     case .asked(let node, let token, .propose(let keyspace, let command)):
       guard let group = facts.keyspaces[keyspace] else { return nil }
       open[node, group].removeAll { $0.isAbandoned && $0.asked < facts.now }
-      if let lost = open[node, group].first(where: { $0.index == nil && $0.asked < facts.now }) {
-        return "node \(node + 1) neither refused nor wrote what it was asked at \(lost.asked)"
-      }
-      // A transaction over ranges may wait for its turn, and for its answer to be completed. The check of liveness covers it.
+      // The answer to a transaction over ranges may have to be completed first. The check of liveness covers it.
       if case .transaction(let transaction)? = try? Command.reading(command).0.body, transaction.isWide { return nil }
       open[node, group].append(Proposal(token: token, command: command, asked: facts.now))
     case .submitted(let node, let group, let persist): bind(node, group, persist)
@@ -54,14 +53,16 @@ struct AnsweredWhenKnown: Rule {
     return nil
   }
 
-  /// Proposals enter the log in the order in which they were asked; what was not refused by now is in it.
+  /// Writes may wait for their turn, and pass those of other callers. So an entry is recognised by its bytes.
   private mutating func bind(_ node: Int, _ group: GroupID, _ persist: Persist) {
     guard open[node, group].contains(where: { $0.index == nil }) else { return }
     defer { open[node, group].removeAll(where: \.isAbandoned) }
     for entry in persist.entries where entry.kind == .command {
-      let place = open[node, group].firstIndex { $0.index == nil && (!$0.isAbandoned || $0.command == entry.payload) }
-      guard let place else { return }
-      if open[node, group][place].command == entry.payload { open[node, group][place].index = entry.index }
+      let copies = open[node, group].indices.filter { open[node, group][$0].index == nil && open[node, group][$0].command == entry.payload }
+      for place in copies {
+        if copies.count > 1 { open[node, group][place].isAmbiguous = true }
+        if !open[node, group][place].isAmbiguous { open[node, group][place].index = entry.index }
+      }
     }
   }
 }

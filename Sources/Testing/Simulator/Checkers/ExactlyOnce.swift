@@ -10,6 +10,8 @@ struct ExactlyOnce: Rule {
     guard case .committed(let group, let committed) = observation, committed.isExecuted, let name = committed.name,
       let first = facts.executions(name, group).last
     else { return nil }
+    // A client sends renewals outside its sessions, because a second one only renews the lease again.
+    if committed.command?.body.renewsLease == true { return nil }
     if case .request = name, first.keepUntil < committed.logTime { return nil }
     return "a command of \(group) ran at \(first.revision) and again at \(committed.revision)"
   }

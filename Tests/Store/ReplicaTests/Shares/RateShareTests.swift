@@ -39,6 +39,18 @@ struct RateShareTests {
     #expect(try leader.run(.put(), by: booking).failure == nil)
   }
 
+  @Test("A large commit that fails its compare leaves the quota for its second try, but not for further ones")
+  func failedFirstCommit() throws {
+    guard case .transaction(var failing) = CommandBody.put(bytes: 600_000) else { return }
+    failing.compares = [Compare(key: Key("ix/au/1"), relation: .equal, target: .version(9))]
+    for second in [.put(bytes: 600_000), CommandBody.transaction(failing)] {
+      let leader = try slowLeader()
+      #expect(try leader.run(.transaction(failing), by: booking).failure == nil)
+      #expect(try leader.run(second, by: booking).failure == nil)
+      #expect(try leader.run(.put(), by: booking).failure?.isOverRate == true)
+    }
+  }
+
   @Test("Over time a name writes its rate and no more")
   func rate() throws {
     let leader = try slowLeader()

@@ -37,14 +37,17 @@ struct CostlyTransactionTests {
     }
 
     @discardableResult
-    func send(_ body: CommandBody, request: Identifier = .zero, on connection: UInt64 = 1) -> UInt64 {
+    func send(_ body: CommandBody, request: Identifier = .zero, on connection: UInt64 = 1, timeLeft: Interval? = nil)
+      -> UInt64
+    {
       lastNumber += 1
       let command = Command(
         envelope: Envelope(request: request, keepFor: request.isZero ? .zero : .seconds(3_600)), body: body)
       bench.feed(
         .client(
-          ClientToken(connection: connection, number: lastNumber), .propose(keyspace: "england", command: command.bytes)
-        ))
+          ClientToken(connection: connection, number: lastNumber),
+          .propose(keyspace: "england", command: command.bytes),
+          timeLeft: timeLeft))
       return lastNumber
     }
 
@@ -174,53 +177,109 @@ struct CostlyTransactionTests {
     #expect(leader.group.completions.historyKeptAfter == open)
   }
 
-  @Test("Another caller's write waits behind one of a caller's transactions over ranges, not behind all")
-  func window() throws {
+  private static let large = CommandBody.transaction(
+    Transaction(success: [.put(key: "k", value: Value([UInt8](repeating: 7, count: 900_000)), wantsPrevious: false)]))
+  private static let delete = CommandBody.transaction(
+    Transaction(success: [.delete(KeyRange(prefix: "none/"), wantsPrevious: false)]))
+  private static let plain = CommandBody.transaction(Transaction(success: [put(1)]))
+
+  @Test("Another caller's write and a renewal pass a caller's waiting writes, which keep their order")
+  func order() throws {
     let leader = try Leader()
     let before = leader.group.raft.lastIndex
-    let costly = (0..<20).map { _ in leader.send(.transaction(Transaction(success: [Self.all]))) }
-    let plain = leader.send(.transaction(Transaction(success: [Self.put(1)])), on: 2)
+    let own = (0..<20).map { leader.send($0 % 4 == 3 ? Self.plain : Self.delete) }
     #expect(leader.group.raft.lastIndex == before + 2)
+    let passing = [leader.send(Self.plain, on: 2), leader.send(.transaction(Transaction(.renew(LeaseID(1)))))]
     leader.commit()
-    #expect(try leader.result(of: plain) != nil)
-    for _ in costly { leader.commit() }
-    #expect(leader.bench.replies.map(\.number).filter { $0 != plain } == costly)
+    #expect(leader.bench.replies.map(\.number) == own.prefix(2) + passing)
+    for _ in own { leader.commit() }
+    #expect(leader.bench.replies.map(\.number).filter { !passing.contains($0) } == own)
   }
 
-  @Test("A caller has about 2 MiB of large transactions in the log")
-  func largeTransactions() throws {
+  @Test("Callers get equal work, whatever the sizes of their writes")
+  func equalWork() throws {
     let leader = try Leader()
-    let large = Operation.put(key: "k", value: Value([UInt8](repeating: 7, count: 900_000)), wantsPrevious: false)
-    for _ in 0..<12 { leader.send(.transaction(Transaction(success: [large]))) }
-    var inLog: [UInt64] = []
-    while leader.bench.replies.count < 12, inLog.count < 12 {
-      inLog.append(leader.group.raft.lastIndex - leader.group.applied)
+    let third = CommandBody.transaction(
+      Transaction(success: [.put(key: "k", value: Value([UInt8](repeating: 7, count: 300_000)), wantsPrevious: false)]))
+    // These fill the log, so that all the others wait.
+    for _ in 0..<3 { leader.send(Self.delete, on: 3) }
+    let large = (0..<20).map { _ in leader.send(Self.large) }
+    let small = (0..<60).map { _ in leader.send(third, on: 2) }
+    for _ in 0..<20 { leader.commit() }
+    let firstHalf = leader.bench.replies.map(\.number).prefix(43)
+    #expect((8...12).contains(firstHalf.count(where: large.contains)) && firstHalf.contains(small[20]))
+  }
+
+  @Test("A write that would wait too long is refused at once or at half its time, and is never proposed")
+  func refusedEarly() throws {
+    let leader = try Leader()
+    let before = leader.group.raft.lastIndex
+    let waiting = (0..<40).map { _ in leader.send(Self.delete, timeLeft: .seconds(60)) }
+    let hasty = leader.send(Self.delete, on: 2, timeLeft: .milliseconds(300))
+    leader.bench.wait(.milliseconds(200))
+    let (late, patient) = (
+      leader.send(Self.plain, timeLeft: .seconds(2)), leader.send(Self.plain, timeLeft: .seconds(60))
+    )
+    #expect(leader.bench.replies.map(\.number) == [hasty, late])
+    #expect(leader.bench.replies.allSatisfy { $0.failure?.code == .overloaded && $0.failure?.outcome == .notApplied })
+    for _ in waiting { leader.commit() }
+    #expect(try leader.result(of: patient) != nil && leader.group.raft.lastIndex == before + 41)
+  }
+
+  @Test("One caller's waiting writes take at most half of the queue's memory")
+  func memory() throws {
+    let leader = try Leader()
+    for _ in 0..<70 { leader.send(Self.large) }
+    let refused = leader.bench.replies.count
+    #expect((10...25).contains(refused))
+    leader.send(Self.large, on: 2)
+    #expect(leader.bench.replies.count == refused)
+  }
+
+  @Test("Costly writes wait for a follower that lags, and plain ones do not")
+  func slowFollower() throws {
+    let leader = try Leader()
+    leader.bench.replicas.configuration.proposalsWaiting = 1_024
+    func hear(unapplied: UInt64) {
+      let reply = HeartbeatReply(round: leader.group.raft.newestRound, fsyncAge: .zero, unapplied: unapplied)
+      leader.bench.receive(from: 3, term: 2, .heartbeatReply(reply))
+      leader.bench.wait(.milliseconds(100))
+    }
+    for _ in 0..<10 {
+      leader.send(Self.large, timeLeft: .seconds(60))
       leader.commit()
     }
-    #expect(inLog == [1, 2, 3, 3, 3])
+    hear(unapplied: 100)
+    let (costly, plain) = (leader.send(Self.large, on: 2), leader.send(Self.plain, on: 3))
+    for _ in 0..<3 { leader.commit() }
+    #expect(try leader.result(of: costly) == nil && leader.result(of: plain) != nil)
+    hear(unapplied: 0)
+    for _ in 0..<3 { leader.commit() }
+    #expect(try leader.result(of: costly) != nil)
   }
 
-  @Test("A slow entry names its caller, whose next one waits for as long as it took")
-  func slowEntry() throws {
-    let leader = try Leader(level: 4)
-    for start in stride(from: 0, to: 640, by: 128) {
-      leader.send(.transaction(Transaction(success: (start..<start + 128).map(Self.put))))
-    }
+  @Test("No transaction that returns rows starts while its connection has too many answers to read")
+  func congested() throws {
+    let leader = try Leader()
+    leader.bench.replicas.congestedConnections = [1]
+    let (returning, silent) = (leader.send(Self.plain), leader.send(Self.large))
+    #expect(leader.bench.replies.map(\.number) == [returning] && leader.bench.replies[0].failure?.code == .overloaded)
     leader.commit()
-    let count = Operation.range(RangeQuery(range: .all, countOnly: true))
-    leader.send(.transaction(Transaction(success: Array(repeating: count, count: 10))), on: 9)
-    leader.bench.applyTime = .milliseconds(300)
+    #expect(try leader.result(of: silent) != nil)
+  }
+
+  @Test("A slow entry names its caller, whatever kind of work made it slow")
+  func slowEntry() throws {
+    let leader = try Leader()
+    leader.send(Self.large)
+    leader.commit()
+    leader.send(.transaction(Transaction(success: [.range(RangeQuery(range: KeyRange(only: "k")))])), on: 9)
+    leader.send(Self.plain, on: 8)
+    leader.send(Self.large, on: 7)
+    leader.bench.applyTime = .milliseconds(150)
     leader.commit()
     let slow = leader.bench.notes.compactMap { if case .slowRequest(let request) = $0 { request } else { nil } }
-    #expect(slow.map(\.requester) == [.connection(9)] && slow.map(\.keysVisited) == [6_400])
-
-    leader.bench.applyTime = .zero
-    let next = leader.send(.transaction(Transaction(success: [count])), on: 9)
-    for tenth in 1...3 {
-      leader.bench.wait(.milliseconds(100))
-      leader.commit()
-      #expect(try (leader.result(of: next) != nil) == (tenth == 3))
-    }
+    #expect(slow.map(\.requester) == [.connection(9), .connection(7)])
   }
 }
 

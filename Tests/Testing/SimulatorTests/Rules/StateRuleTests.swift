@@ -269,11 +269,12 @@ import QuartetWire
     #expect(gone.see(proposal(1, one), cluster.submitted(0, log), .crashed(node: 0), learned(4)) == nil)
   }
 
-  @Test("a write that is neither refused nor put in the log breaks answered when known")
-  func swallowed() {
+  @Test("a write that passes a waiting one must be answered when its entry is applied")
+  func passed() {
+    let (waiting, passing) = (Self.put("a", 1), Self.put("b", 2))
     var trial = Trial(AnsweredWhenKnown(), cluster)
-    #expect(trial.see(proposal(1, Self.put("a", 1)), refusal(1), proposal(2, Self.put("a", 2))) == nil)
-    trial.wait(1)
-    #expect(trial.see(proposal(3, Self.put("a", 3))) == "answered when known: node 1 neither refused nor wrote what it was asked at 0ms")
+    let log = cluster.log(.noop(2), .command(2, passing))
+    #expect(trial.see(proposal(1, waiting), proposal(2, passing), cluster.submitted(0, log)) == nil)
+    #expect(trial.see(learned(3)) == "answered when known: node 1 has applied 3 of g1 and has not answered the proposal at 3")
   }
 }

@@ -1,0 +1,167 @@
+import QuartetBase
+import QuartetModel
+import QuartetRights
+
+/// The writes of one keyspace that wait at its leader for room in the log. Callers take turns by cost, as in weighted
+/// fair queueing.
+///
+/// Each caller has a lane, in which its writes keep their order. The next write is the one whose lane would have used the
+/// least work after it. A caller that has used little therefore goes first, however much the others have queued.
+struct AdmissionQueue: Sendable {
+  /// Names a lane. Lease renewals have their own, so that they never wait behind their caller's other writes.
+  struct Owner: Hashable, Sendable {
+    let requester: Requester
+    let isRenewal: Bool
+  }
+
+  struct Write: Sendable {
+    let client: ClientToken
+    var command: [UInt8]
+    let caller: Caller?
+    let owner: Owner
+    /// The upper bound on its work if the values that it returns are small, and if they are as large as values can be.
+    let work: ClosedRange<Int>
+    let hasWideRead: Bool
+    /// After this moment it is refused, because its answer would probably come too late.
+    let expires: Moment
+
+    var returnsValues: Bool { work.lowerBound < work.upperBound }
+    fileprivate var memory: Int { command.count + UnappliedWork.plainWrite }
+  }
+
+  private struct Lane: Sendable {
+    let owner: Owner
+    var writes: ArraySlice<Write> = []
+    var memory: Int = 0
+    var waitingWork: Int = 0
+    /// The work that it has used, on the scale of ``AdmissionQueue/fairShare``.
+    var used: Int
+    /// The work that has left the lane since it was last empty, and when that was.
+    var progress: (work: Int, since: Moment) = (0, .zero)
+  }
+
+  /// An array, so that writes are released in the same order in every run.
+  private var lanes: [Lane] = []
+  private var places: [Owner: Int] = [:]
+  private var memory: Int = 0
+  /// The work that each lane would have used by now if all had been served equally. A new lane starts here.
+  private var fairShare: Int = 0
+  /// The lanes that may go next, last one first. ``beginTurns()`` fills it.
+  private var turns: [(rank: Int, place: Int)] = []
+  /// How many more of each caller's writes may be assumed to return small values, and when it last had an answer.
+  private var credits: [Requester: (count: Int, at: Moment)] = [:]
+  private static let firstCredit: Int = 8
+
+  var isEmpty: Bool { memory == 0 }
+
+  /// Returns what a write is charged when it is proposed.
+  ///
+  /// Most commits return one small value if they fail, and the full bound would let only a few of them into the log. So a
+  /// caller has credit for the lower bound. Like TCP's slow start, it doubles with small answers and ends with a large one.
+  func charge(for write: Write) -> Int {
+    guard write.returnsValues else { return write.work.upperBound }
+    return credits[write.owner.requester]?.count ?? Self.firstCredit > 0 ? write.work.lowerBound : write.work.upperBound
+  }
+
+  mutating func useCredit(of requester: Requester, at now: Moment) {
+    credits[requester] = (max((credits[requester]?.count ?? Self.firstCredit) - 1, 0), now)
+  }
+
+  mutating func noteAnswer(to requester: Requester, isSmall: Bool, at now: Moment) {
+    credits[requester] = (isSmall ? (credits[requester]?.count ?? 0) + 2 : 0, now)
+  }
+
+  /// Returns false if the write would wait too long, or take memory that other callers may need.
+  /// - Parameter capacity: that of the log. Four times as many bytes may wait here.
+  mutating func add(_ write: Write, capacity: Int, at now: Moment) -> Bool {
+    let known: Int? = places[write.owner]
+    guard memory + (known.map { lanes[$0].memory } ?? 0) + 2 * write.memory <= 4 * capacity else { return false }
+    let place: Int = known ?? lanes.count
+    if known == nil {
+      places[write.owner] = place
+      lanes.append(Lane(owner: write.owner, used: fairShare))
+    }
+    if lanes[place].writes.isEmpty {
+      lanes[place].progress = (0, now)
+      lanes[place].used = max(lanes[place].used, fairShare)
+    }
+    // The lane is assumed to keep its pace. It is credited with a full log, because writes leave it in batches.
+    let rounds = Double(lanes[place].waitingWork) / Double(lanes[place].progress.work + capacity)
+    guard (now - lanes[place].progress.since).seconds * rounds <= (write.expires - now).seconds else { return false }
+    lanes[place].writes.append(write)
+    account(for: write, in: place, sign: 1)
+    return true
+  }
+
+  private mutating func account(for write: Write, in place: Int, sign: Int) {
+    memory += sign * write.memory
+    lanes[place].memory += sign * write.memory
+    lanes[place].waitingWork += sign * write.work.lowerBound
+  }
+
+  // MARK: Turns
+
+  /// Puts the lanes in the order of their turns. It must precede the calls of ``next``.
+  mutating func beginTurns() {
+    turns.removeAll(keepingCapacity: true)
+    for place in lanes.indices { if let rank = rank(of: place) { turns.append((rank, place)) } }
+    turns.sort(by: >)
+  }
+
+  private func rank(of place: Int) -> Int? { lanes[place].writes.first.map { lanes[place].used + charge(for: $0) } }
+
+  var next: Write? { turns.last.flatMap { lanes[$0.place].writes.first } }
+
+  /// Passes over the lane of ``next`` until turns begin again.
+  mutating func skipNext() { turns.removeLast() }
+
+  /// Takes ``next`` out of its lane, and charges the lane for it.
+  mutating func removeNext(charging work: Int) {
+    let place: Int = turns.removeLast().place
+    let first: Int = lanes[place].writes.startIndex
+    account(for: lanes[place].writes[first], in: place, sign: -1)
+    lanes[place].progress.work += lanes[place].writes[first].work.lowerBound
+    // A slice keeps the elements before its start, so release the bytes now.
+    lanes[place].writes[first].command = []
+    lanes[place].writes.removeFirst()
+    // A lane that was passed over must not save up more than one turn.
+    lanes[place].used = max(lanes[place].used + work, fairShare)
+    guard let rank = rank(of: place) else { return }
+    var (low, high): (Int, Int) = (0, turns.count)
+    while low < high {
+      let middle: Int = (low + high) / 2
+      if turns[middle] > (rank, place) { low = middle + 1 } else { high = middle }
+    }
+    turns.insert((rank, place), at: low)
+  }
+
+  /// Replaces a write's charge by its real work.
+  mutating func settle(_ owner: Owner, charged: Int, real: Int) {
+    guard !lanes.isEmpty else { return }
+    fairShare += (real + lanes.count - 1) / lanes.count
+    if let place = places[owner] { lanes[place].used += real - charged }
+  }
+
+  // MARK: Removal
+
+  mutating func takeWaiting(where isTaken: (Write) -> Bool) -> [Write] {
+    var taken: [Write] = []
+    for place in lanes.indices where lanes[place].writes.contains(where: isTaken) {
+      for write in lanes[place].writes where isTaken(write) {
+        taken.append(write)
+        account(for: write, in: place, sign: -1)
+      }
+      lanes[place].writes = lanes[place].writes.filter { !isTaken($0) }[...]
+    }
+    return taken
+  }
+
+  /// Forgets the empty lanes that have used no more than their share, or all lanes if no write waits.
+  mutating func forgetIdleCallers(at now: Moment) {
+    if !credits.isEmpty { credits = credits.filter { now - $0.value.at < UnappliedWork.memory } }
+    guard let least = lanes.lazy.map(\.used).min() else { return }
+    fairShare = isEmpty ? 0 : max(fairShare, least)
+    lanes = isEmpty ? [] : lanes.filter { !$0.writes.isEmpty || $0.used > fairShare }
+    places = Dictionary(uniqueKeysWithValues: lanes.enumerated().map { ($1.owner, $0) })
+  }
+}

@@ -1,0 +1,174 @@
+import QuartetBase
+import QuartetClientCore
+import QuartetModel
+import QuartetRaft
+import QuartetReplica
+import QuartetRights
+import QuartetWire
+import Testing
+
+@testable import QuartetSimulator
+
+/// Three simulated nodes on which every lookup and byte takes time, with heavy callers and a light one. The callers run
+/// the production client, each its own or all the same one, as behind a gateway.
+final class OverloadRun {
+  enum Kind: CaseIterable {
+    case manyPuts, largeValue, largeAnswer, manyLookups, count, page, splitRanges, pastRange, rangeDelete
+  }
+
+  struct Tally {
+    /// The work of the heavy callers' answered writes, as a share of what the slowest node can apply.
+    var heavyShare = 0.0
+    var lightAnswers = 0
+    var lightFailures: [String] = []
+    var lightWait = Interval.zero
+    var hasLostLease = false
+  }
+
+  static let timePerWork = Interval(nanoseconds: 100)
+  private static let keyspace = "england"
+  private static let keys = 1_280
+  private static let filled = KeyRange(prefix: "k/")
+
+  let kinds: [Kind]
+  let heavyCallers: Int
+  let isShared: Bool
+  private let slowestFactor: Int64
+  private let world: World
+  private var random: SplitMix64
+  private var handlers: [UInt64: (Result<ClientReply, CallFailure>) -> Void] = [:]
+  private var past = Revision.zero
+  private var work: [Kind: Int] = [:]
+  private let value = Value([UInt8](repeating: 7, count: 600_000))
+
+  init(seed: UInt64) throws {
+    var random = SplitMix64(seed: seed)
+    kinds = Array(Kind.allCases.shuffled(using: &random).prefix(1 + random.below(3)))
+    heavyCallers = [1, 3, 8][random.below(3)]
+    isShared = random.oneIn(2)
+    slowestFactor = random.oneIn(3) ? 2 : 1
+    self.random = random
+    let places = try [Nation.england, .scotland, .wales].enumerated().map { position, nation in
+      SimulatedTopology.Place(
+        node: try #require(NodeID("node-\(position + 1)")), nation: nation, supplier: "S\(position)")
+    }
+    let plan = FaultPlan(undisturbed: SimulatedTopology(places), timing: Timing(), clients: 1 + heavyCallers)
+    world = try World(SimulationOptions(seed: seed, kept: []), plan: plan, onLine: nil)
+    for client in world.clients.indices {
+      // With a width of zero, a client makes no call of its own.
+      let machine = world.newMachine(client, width: 0, isRoaming: false)
+      machine.caller = isShared ? Caller(try #require(Principal("a/node/node-1"))) : nil
+      machine.onFinish = { [unowned self] id, result in handlers.removeValue(forKey: id)?(result) }
+      world.clients[client].machine = machine
+      world.tell(client, .started)
+    }
+    pass(.seconds(3))
+    for node in world.nodes { node.timePerWork = Self.timePerWork * (node.nation == .wales ? slowestFactor : 1) }
+    for start in stride(from: 0, to: Self.keys, by: 128) {
+      try perform(Transaction(success: (start..<start + 128).map { Self.put("k/\($0)") }))
+    }
+    past = try perform(Transaction(success: [.put(key: "large", value: value, wantsPrevious: false)])).header.revision
+    for kind in kinds {
+      let before = leader.workApplied
+      try perform(transaction(of: kind))
+      work[kind] = leader.workApplied - before
+    }
+  }
+
+  private var leader: SimulatedNode {
+    let group = world.genesis.groups.first { $0.keyspace == Self.keyspace }?.group
+    return world.nodes[group.flatMap(world.leader(of:)) ?? 0]
+  }
+
+  private static func put(_ key: String) -> QuartetModel.Operation {
+    .put(key: Key(key), value: "v", wantsPrevious: false)
+  }
+
+  private func transaction(of kind: Kind) -> Transaction {
+    func ranges(_ count: Int, _ query: RangeQuery) -> [QuartetModel.Operation] {
+      Array(repeating: .range(query), count: count)
+    }
+    let puts = (0..<64).map { Self.put("s/\($0)") }
+    switch kind {
+    case .manyPuts: return Transaction(success: (0..<128).map { Self.put("p/\($0)") })
+    case .largeValue: return Transaction(success: [.put(key: "written", value: value, wantsPrevious: false)])
+    case .largeAnswer:
+      return Transaction(success: [Self.put("p/0")] + ranges(2, RangeQuery(range: KeyRange(only: "large"))))
+    case .manyLookups:
+      let absent = (0..<128).map { Compare(key: Key("absent/\($0)"), relation: .equal, target: .version(0)) }
+      return Transaction(
+        compares: absent, success: ranges(128, RangeQuery(range: KeyRange(only: "k/1"), revision: past)))
+    case .count: return Transaction(success: ranges(7, RangeQuery(range: Self.filled, countOnly: true)))
+    case .page: return Transaction(success: ranges(4, RangeQuery(range: Self.filled)))
+    case .splitRanges: return Transaction(success: puts + ranges(16, RangeQuery(range: KeyRange(prefix: "s/"))))
+    case .pastRange:
+      return Transaction(success: puts + ranges(1, RangeQuery(range: Self.filled, revision: past, limit: 1)))
+    case .rangeDelete: return Transaction(success: puts + [.delete(KeyRange(prefix: "p/"), wantsPrevious: false)])
+    }
+  }
+
+  /// Caller 0 is the light one.
+  private func send(
+    _ transaction: Transaction, by caller: Int, then handle: @escaping (Result<ClientReply, CallFailure>) -> Void
+  ) {
+    let id = world.workload.nextCall()
+    let actor = isShared ? Actor(principal: "a/service/caller-\(caller)", isAuthenticated: true) : Actor()
+    let write = Write(.transaction(transaction), actor: actor, correlation: Identifier(high: 0, low: id))
+    handlers[id] = handle
+    world.tell(
+      isShared ? 0 : caller, .call(CallID(id), Call(.write(keyspace: Self.keyspace, write), timeout: .seconds(6))))
+  }
+
+  @discardableResult
+  private func perform(_ transaction: Transaction) throws -> ClientReply {
+    var result: Result<ClientReply, CallFailure>?
+    send(transaction, by: 0) { result = $0 }
+    while result == nil { world.step() }
+    return try #require(result).get()
+  }
+
+  private func pass(_ time: Interval) {
+    let end = world.now + time
+    while world.now < end { world.step() }
+  }
+
+  /// The heavy callers offer `load` times what the leader can apply, whatever becomes of their earlier writes.
+  func run(load: Int, for length: Interval) throws -> Tally {
+    let granted = try perform(Transaction(.grant(timeToLive: .seconds(5))))
+    guard case .applied(let bytes, _) = granted.body, case .transaction(let grant) = try CommandResult(bytes: bytes)
+    else { throw StorageError.missing }
+    let lease = try #require(grant.leases.first).id
+    let transactions = kinds.map { (body: transaction(of: $0), work: work[$0] ?? 0) }
+    var tally = Tally()
+    var (offered, answered) = (0, 0)
+    let begun = world.now
+    var nextLight = begun
+    while world.now - begun < length {
+      while Int64(offered) * Self.timePerWork.nanoseconds < (world.now - begun).nanoseconds * Int64(load) {
+        let next = transactions[random.below(transactions.count)]
+        offered += next.work
+        send(next.body, by: 1 + random.below(heavyCallers)) { if case .success = $0 { answered += next.work } }
+      }
+      if world.now >= nextLight {
+        let sent = world.now
+        nextLight = sent + .milliseconds(250)
+        for transaction in [Transaction(success: [Self.put("light")]), Transaction(.renew(lease))] {
+          send(transaction, by: 0) { [unowned self] result in
+            tally.lightWait = max(tally.lightWait, world.now - sent)
+            switch result {
+            case .failure(let failure): tally.lightFailures.append(failure.message)
+            case .success(let reply):
+              tally.lightAnswers += 1
+              guard case .applied(let bytes, _) = reply.body else { return }
+              if (try? CommandResult(bytes: bytes))?.succeeded != true { tally.hasLostLease = true }
+            }
+          }
+        }
+      }
+      pass(.milliseconds(5))
+    }
+    tally.heavyShare = Double(answered) * Self.timePerWork.seconds * Double(slowestFactor) / length.seconds
+    if let violation = world.violation { Issue.record("\(violation)") }
+    return tally
+  }
+}
