@@ -120,6 +120,7 @@ struct AdmissionStrain {
         try await kind.send(0, to: store, past: .zero, timeout: timeout)
         if Clock.now() < end { answers += 1 }
       } catch {
+        if !error.isRetryable { System.say("a request of the heavy caller failed: \(error.message)") }
         try? await Run.sleep(until: min(Clock.now() + .seconds(1), end))
       }
     }

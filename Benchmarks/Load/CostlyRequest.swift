@@ -57,7 +57,8 @@ enum CostlyRequest: String, CaseIterable {
       let puts: [Operation] = (0..<64).map { .put(key: Key("bench/costly/a/\($0)"), value: "", wantsPrevious: false) }
       try await write(puts + Array(repeating: count, count: 64))
     case .pastTransaction: try await write(ranges(127, RangeQuery(range: all, revision: past, limit: 1)))
-    case .fetchingTransaction: try await write(ranges(6, RangeQuery(range: all, keysOnly: true)))
+    case .fetchingTransaction:
+      try await write(ranges(6, RangeQuery(range: all, limit: Limits.rangeKeysMax, keysOnly: true)))
     case .largeWrite:
       let value = Value([UInt8](repeating: 7, count: 1_000_000))
       try await write((0..<4).map { .put(key: Key("bench/costly/large/\($0)"), value: value, wantsPrevious: true) })

@@ -9,11 +9,13 @@ extension ClientMachine {
   /// ``ClientEvent/closing`` once ``isClosingSessions`` is false, and make no call in between.
   package mutating func closeSessions(within timeout: Interval, at now: Moment, into effects: inout [ClientEffect]) {
     guard !isClosed else { return }
-    // Newest first, so that cancelling a write does not make room for a queued one to be sent.
+    // Cancelling a write must not make room for a queued one to be sent.
+    for slot in routes.indices { routes[slot].isPumping = true }
     for id in calls.keys.sorted(by: >) where id.rawValue < Self.ownCalls {
       end(id, .cancelled, "the client was closed", at: now, into: &effects)
     }
     for slot in routes.indices {
+      routes[slot].isPumping = false
       if let opening = routes[slot].opening, calls[opening]?.outcome == .notApplied {
         end(opening, .cancelled, "the client was closed", at: now, into: &effects)
       }

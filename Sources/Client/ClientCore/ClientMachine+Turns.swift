@@ -73,9 +73,10 @@ extension ClientMachine {
 
   /// Returns the session for the writer's next write, unless it must wait, and whether another should be opened.
   func chooseSession(for writer: Int, _ slot: Int) -> (session: Int?, wantsAnother: Bool) {
-    if routes[slot].writers[writer].callsOut > 0,
-      let own = routes[slot].place(ofSession: routes[slot].writers[writer].session),
-      !routes[slot].sessions[own].isClosing
+    // A writer leaves its session only if it must, because a session refuses late copies of the writes that it gave up on.
+    if let own = routes[slot].place(ofSession: routes[slot].writers[writer].session),
+      !routes[slot].sessions[own].isClosing,
+      routes[slot].writers[writer].callsOut > 0 || !routes[slot].sessions[own].isCrowded
     {
       return (routes[slot].sessions[own].hasRoom ? own : nil, false)
     }

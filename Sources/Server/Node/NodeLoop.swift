@@ -446,8 +446,9 @@ final class NodeLoop: ReactorHandler {
     case .read, .changes: readBytes = scratch.count
     default: break
     }
+    let unsentMax = reactor.bufferedOutput > BacklogReview.totalMax ? RangeTurns.unreadMax : RangeTurns.unsentMax
     // A read can be repeated, so a large answer to one is dropped while too many others are unsent.
-    if readBytes ?? 0 > RangeTurns.largeBytes, reactor.bufferedOutput(of: connection) > RangeTurns.unsentMax {
+    if readBytes ?? 0 > RangeTurns.largeBytes, reactor.bufferedOutput(of: connection) > unsentMax {
       reply.body = .failed(.unreadAnswers)
       scratch.removeAll()
       QuartetWire.Frame.append(reply, to: &scratch)
@@ -456,7 +457,7 @@ final class NodeLoop: ReactorHandler {
     let unread = reactor.bufferedOutput(of: connection)
     // Who does not read its answers is not heard further, or it would ask until it is cut off, and come again.
     if unread > RangeTurns.unreadMax { reactor.pauseReading(connection) }
-    if unread > RangeTurns.unsentMax { replicas.congestedConnections.insert(token.connection) }
+    if unread > unsentMax { replicas.congestedConnections.insert(token.connection) }
     let refusal: FailureCode? = if case .failed(let failure) = reply.body { failure.code } else { nil }
     if let (kind, arrival) = clients.ended(request: token.number, on: connection) {
       context.metrics.recordRequest(kind, failure: refusal, took: Clock.now() - arrival)

@@ -40,11 +40,18 @@ extension Transaction {
     success.contains(where: isWanted) || failure.contains(where: isWanted)
   }
 
-  /// Returns an upper bound on ``Evaluation/Cost/work`` from feature level 5 on, if no value that the transaction
-  /// returns is longer than `valueBytes`.
-  package func workBound(valueBytes: Int) -> Int {
+  /// Its ``Evaluation/Cost/work`` if each operation concerns one key, and no row is returned.
+  package var plainWork: Int {
+    var cost = Evaluation.Cost()
+    cost.changes = max(success.count, failure.count)
+    cost.lookups = compares.count + cost.changes
+    return cost.work
+  }
+
+  /// An upper bound on its ``Evaluation/Cost/work``, from feature level 5 on.
+  package var workBound: Int {
     func bound(of branch: [Operation]) -> Int {
-      var cost: Evaluation.Cost = Self.costBound(of: branch, valueBytes: valueBytes)
+      var cost: Evaluation.Cost = Self.costBound(of: branch)
       cost.lookups += compares.count + (leases.count > 1 ? Set(leases.values).count : leases.count) * LeaseState.keysMax
       switch leaseStep {
       case .revoke, .inspect: (cost.lookups, cost.changes) = (LeaseState.keysMax, LeaseState.keysMax)
@@ -56,7 +63,8 @@ extension Transaction {
     return failure.isEmpty ? bound(of: success) : max(bound(of: success), bound(of: failure))
   }
 
-  private static func costBound(of branch: [Operation], valueBytes: Int) -> Evaluation.Cost {
+  private static func costBound(of branch: [Operation]) -> Evaluation.Cost {
+    let valueBytes: Int = Limits.valueBytesMax
     var cost = Evaluation.Cost()
     var (counted, deleted): (Int, Int) = (0, 0)
     func fetch(_ rows: Int, valueBytes: Int) {

@@ -19,7 +19,7 @@ struct DifferentialTests {
       let (result, told) = naive.run(command, Revision(revision), log.now)
       commands.learn(result)
       if case .transaction(let transaction) = command.body {
-        #expect(evaluation.cost.work <= transaction.workBound(valueBytes: Limits.valueBytesMax), "seed \(seed)")
+        #expect(evaluation.cost.work <= transaction.workBound, "seed \(seed)")
       }
       guard evaluation.result == result, evaluation.revision == told else {
         Issue.record("seed \(seed), revision \(revision): \(evaluation.result) is not \(result)")

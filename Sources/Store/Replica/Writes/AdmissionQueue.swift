@@ -19,13 +19,16 @@ struct AdmissionQueue: Sendable {
     var command: [UInt8]
     let caller: Caller?
     let owner: Owner
-    /// The upper bound on its work if the values that it returns are small, and if they are as large as values can be.
+    /// From its work if it meets few and small rows, to the upper bound.
     let work: ClosedRange<Int>
     let hasWideRead: Bool
     /// After this moment it is refused, because its answer would probably come too late.
     let expires: Moment
+    /// The credit that it takes to be charged the lower figure, or 0 if there is no difference.
+    let risk: Int
+    /// What its lane was charged when its turn came. It is 0 if it has not waited.
+    var advance: Int = 0
 
-    var returnsValues: Bool { work.lowerBound < work.upperBound }
     fileprivate var memory: Int { command.count + UnappliedWork.plainWrite }
   }
 
@@ -48,27 +51,34 @@ struct AdmissionQueue: Sendable {
   private var fairShare: Int = 0
   /// The lanes that may go next, last one first. ``beginTurns()`` fills it.
   private var turns: [(rank: Int, place: Int)] = []
-  /// How many more of each caller's writes may be assumed to return small values, and when it last had an answer.
+  /// The real work of the costliest recent write.
+  private var peak: Int = 0
+  /// For how many more writes each caller is trusted to meet few and small rows, and when that last changed.
   private var credits: [Requester: (count: Int, at: Moment)] = [:]
-  private static let firstCredit: Int = 8
+  /// The credit of a new caller, and the most that a caller can have.
+  static let creditRange: ClosedRange<Int> = 1...256
 
   var isEmpty: Bool { memory == 0 }
 
-  /// Returns what a write is charged when it is proposed.
+  /// Returns the room that a write takes in the log.
   ///
-  /// Most commits return one small value if they fail, and the full bound would let only a few of them into the log. So a
-  /// caller has credit for the lower bound. Like TCP's slow start, it doubles with small answers and ends with a large one.
+  /// Most writes cost a thousandth of their upper bound, which would let only a few into the log. So a caller has credit for
+  /// the lower figure. Like TCP's slow start, it doubles while that figure proves right, and ends when it does not.
   func charge(for write: Write) -> Int {
-    guard write.returnsValues else { return write.work.upperBound }
-    return credits[write.owner.requester]?.count ?? Self.firstCredit > 0 ? write.work.lowerBound : write.work.upperBound
+    write.risk == 0 || write.risk <= credit(of: write.owner.requester) ? write.work.lowerBound : write.work.upperBound
   }
 
-  mutating func useCredit(of requester: Requester, at now: Moment) {
-    credits[requester] = (max((credits[requester]?.count ?? Self.firstCredit) - 1, 0), now)
+  private func credit(of requester: Requester) -> Int { credits[requester]?.count ?? Self.creditRange.lowerBound }
+
+  mutating func changeCredit(of requester: Requester, by change: Int, at now: Moment) {
+    credits[requester] = (min(max(credit(of: requester) + change, 0), Self.creditRange.upperBound), now)
   }
 
-  mutating func noteAnswer(to requester: Requester, isSmall: Bool, at now: Moment) {
-    credits[requester] = (isSmall ? (credits[requester]?.count ?? 0) + 2 : 0, now)
+  /// Returns the work that a write is expected to take. While its caller has any credit, that is no more than other writes
+  /// have lately taken, because among cheap writes its upper bound would put it last for seconds.
+  private func estimate(for write: Write) -> Int {
+    guard write.risk > 0, credit(of: write.owner.requester) > 0 else { return write.work.upperBound }
+    return min(max(peak, write.work.lowerBound), charge(for: write))
   }
 
   /// Returns false if the write would wait too long, or take memory that other callers may need.
@@ -108,9 +118,13 @@ struct AdmissionQueue: Sendable {
     turns.sort(by: >)
   }
 
-  private func rank(of place: Int) -> Int? { lanes[place].writes.first.map { lanes[place].used + charge(for: $0) } }
+  private func rank(of place: Int) -> Int? { lanes[place].writes.first.map { lanes[place].used + estimate(for: $0) } }
 
-  var next: Write? { turns.last.flatMap { lanes[$0.place].writes.first } }
+  var next: Write? {
+    guard var write = turns.last.flatMap({ lanes[$0.place].writes.first }) else { return nil }
+    write.advance = estimate(for: write)
+    return write
+  }
 
   /// Passes over the lane of ``next`` until turns begin again.
   mutating func skipNext() { turns.removeLast() }
@@ -135,11 +149,12 @@ struct AdmissionQueue: Sendable {
     turns.insert((rank, place), at: low)
   }
 
-  /// Replaces a write's charge by its real work.
-  mutating func settle(_ owner: Owner, charged: Int, real: Int) {
+  /// Replaces a write's advance by the work that it took.
+  mutating func settle(_ owner: Owner, advance: Int, work: Int) {
     guard !lanes.isEmpty else { return }
-    fairShare += (real + lanes.count - 1) / lanes.count
-    if let place = places[owner] { lanes[place].used += real - charged }
+    peak = max(peak, work)
+    fairShare += (work + lanes.count - 1) / lanes.count
+    if let place = places[owner] { lanes[place].used += work - advance }
   }
 
   // MARK: Removal
@@ -159,6 +174,7 @@ struct AdmissionQueue: Sendable {
   /// Forgets the empty lanes that have used no more than their share, or all lanes if no write waits.
   mutating func forgetIdleCallers(at now: Moment) {
     if !credits.isEmpty { credits = credits.filter { now - $0.value.at < UnappliedWork.memory } }
+    peak -= peak / 16
     guard let least = lanes.lazy.map(\.used).min() else { return }
     fairShare = isEmpty ? 0 : max(fairShare, least)
     lanes = isEmpty ? [] : lanes.filter { !$0.writes.isEmpty || $0.used > fairShare }

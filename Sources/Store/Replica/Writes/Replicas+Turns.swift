@@ -9,8 +9,8 @@ import QuartetWire
 extension Replicas {
   /// The time left of a write whose client is too old to state it.
   private static let defaultTimeLeft: Interval = .seconds(5)
-  /// The size that a returned value is assumed to have. See ``AdmissionQueue/charge(for:)``.
-  private static let smallValueBytes: Int = 64 << 10
+  /// The work that few and small rows add to a write. See ``AdmissionQueue/charge(for:)``.
+  private static let smallRowsWork: Int = 64 << 10
 
   /// - Parameters:
   ///   - sender: the caller that holds the connection.
@@ -20,15 +20,17 @@ extension Replicas {
     timeLeft: Interval?, at now: Moment
   ) -> AdmissionQueue.Write {
     var (least, most): (Int, Int) = (UnappliedWork.plainWrite, UnappliedWork.plainWrite)
-    var hasWideRead: Bool = false
+    var (hasWideRead, risk): (Bool, Int) = (false, 0)
     if case .transaction(let transaction) = command.body {
       hasWideRead = transaction.hasWideRead
-      least = transaction.workBound(valueBytes: Self.smallValueBytes)
+      most = transaction.workBound
+      least = min(most, transaction.plainWork + Self.smallRowsWork)
       // Below this level, nothing bounds the keys that a range visits.
       if hasWideRead, groups[slot].raft.featureLevel < Versions.levelOfOpenAnswers {
-        least = max(least, groups[slot].unapplied.capacity / 2)
+        most = max(most, groups[slot].unapplied.capacity / 2)
       }
-      most = transaction.returnsRows ? max(least, transaction.workBound(valueBytes: Limits.valueBytesMax)) : least
+      // A range can cost far more than a value, so the most credit covers only eight of them.
+      if least < most { risk = transaction.isWide ? AdmissionQueue.creditRange.upperBound / 8 : 1 }
     }
     let requester = Requester(name: caller?.writer.name, client)
     // The other half of the time is left for the commit and the answer.
@@ -36,7 +38,7 @@ extension Replicas {
     return AdmissionQueue.Write(
       client: client, command: bytes, caller: sender,
       owner: AdmissionQueue.Owner(requester: requester, isRenewal: command.body.renewsLease),
-      work: (bytes.count + least)...(bytes.count + most), hasWideRead: hasWideRead, expires: expires)
+      work: (bytes.count + least)...(bytes.count + most), hasWideRead: hasWideRead, expires: expires, risk: risk)
   }
 
   /// Returns true if the write may be proposed at once. Otherwise it is queued or refused.
@@ -68,7 +70,7 @@ extension Replicas {
     let (index, work): (LogIndex, Int) = (nextIndex(slot), groups[slot].admission.charge(for: write))
     groups[slot].unapplied.truncate(from: index)
     groups[slot].unapplied.add(write, work: work, as: index, at: now)
-    if write.returnsValues { groups[slot].admission.useCredit(of: write.owner.requester, at: now) }
+    if write.risk > 0 { groups[slot].admission.changeCredit(of: write.owner.requester, by: -write.risk, at: now) }
     guard write.hasWideRead else { return }
     groups[slot].completions.expect(at: index, for: write.owner.requester)
     keepHistory(slot, into: &effects)
@@ -91,7 +93,7 @@ extension Replicas {
         // The checks run again, because leadership or the caller's rights may have changed while it waited.
         let isProposed: Bool = propose(
           write.client, groups[slot].keyspace, write.command, write.caller, admitted: write, at: now, into: &effects)
-        groups[slot].admission.removeNext(charging: isProposed ? work : 0)
+        groups[slot].admission.removeNext(charging: isProposed ? write.advance : 0)
       } else {
         return
       }
@@ -130,11 +132,13 @@ extension Replicas {
     unapplied.applied(through: groups[slot].applied, at: now) { entry in
       guard let applied = report.result(at: entry.index) else { return entry.work }
       let (requester, work): (Requester, Int) = (entry.owner.requester, entry.commandBytes + applied.cost.work)
-      groups[slot].admission.settle(entry.owner, charged: entry.work, real: work)
-      if entry.returnsValues {
-        groups[slot].admission.noteAnswer(to: requester, isSmall: applied.cost.bytes <= Self.smallValueBytes, at: now)
+      // A write has taken its room in the log, even if it then did less.
+      groups[slot].admission.settle(entry.owner, advance: entry.expected.advance, work: max(work, entry.expected.work))
+      if entry.expected.risk > 0 {
+        let change: Int = work <= entry.expected.work ? 2 * entry.expected.risk : -AdmissionQueue.creditRange.upperBound
+        groups[slot].admission.changeCredit(of: requester, by: change, at: now)
       }
-      if !applied.result.succeeded, case .name(let name) = requester {
+      if !applied.result.succeeded, applied.cost.changes == 0, case .name(let name) = requester {
         groups[slot].spending[name]?.refundFailedWrite(at: entry.index, now: now)
       }
       if work >= UnappliedWork.costlyWork, now - groups[slot].applyBegan >= SlowRequest.durationOfEntry {

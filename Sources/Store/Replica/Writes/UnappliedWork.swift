@@ -11,7 +11,8 @@ struct UnappliedWork: Sendable {
     let index: LogIndex
     let owner: AdmissionQueue.Owner
     let commandBytes: Int
-    let returnsValues: Bool
+    /// The lower figure, the risk and the advance of its ``AdmissionQueue/Write``.
+    let expected: (work: Int, risk: Int, advance: Int)
     /// The upper bound on its work, or its real work once the leader has applied it.
     var work: Int
     let proposed: Moment
@@ -52,7 +53,8 @@ struct UnappliedWork: Sendable {
     total += work
     entries.append(
       Entry(
-        index: index, owner: write.owner, commandBytes: write.command.count, returnsValues: write.returnsValues,
+        index: index, owner: write.owner, commandBytes: write.command.count,
+        expected: (write.work.lowerBound, write.risk, write.advance),
         work: work, proposed: now, backlog: total))
   }
 

@@ -196,6 +196,31 @@ struct CostlyTransactionTests {
     #expect(leader.bench.replies.map(\.number).filter { !passing.contains($0) } == own)
   }
 
+  @Test("Writes that may be costly but are cheap share the log, and neither busy callers nor equal ones starve them")
+  func cheapRanges() throws {
+    for (others, body) in [(2, Self.delete), (40, Self.plain)] {
+      let leader = try Leader()
+      var (callers, answers, seen) = ([UInt64: UInt64](), [UInt64: Int](), 0)
+      func send(_ caller: UInt64) { callers[leader.send(caller == 0 ? Self.delete : body, on: caller)] = caller }
+      for caller in (0...UInt64(others)).reversed() {
+        for _ in 0..<(caller == 0 && others > 2 ? 0 : 8) { send(caller) }
+      }
+      for round in 0..<40 {
+        if round == 10, others > 2 { send(0) }
+        leader.commit()
+        leader.bench.wait(.milliseconds(20))
+        let replies = leader.bench.replies[seen...]
+        seen = replies.endIndex
+        for reply in replies {
+          let caller = try #require(callers[reply.number])
+          if reply.failure == nil { answers[caller, default: 0] += 1 }
+          send(caller)
+        }
+      }
+      #expect(answers[0, default: 0] >= (others > 2 ? 15 : 150), "\(answers)")
+    }
+  }
+
   @Test("Callers get equal work, whatever the sizes of their writes")
   func equalWork() throws {
     let leader = try Leader()
@@ -214,11 +239,11 @@ struct CostlyTransactionTests {
   func refusedEarly() throws {
     let leader = try Leader()
     let before = leader.group.raft.lastIndex
-    let waiting = (0..<40).map { _ in leader.send(Self.delete, timeLeft: .seconds(60)) }
-    let hasty = leader.send(Self.delete, on: 2, timeLeft: .milliseconds(300))
+    let waiting = (0..<40).map { _ in leader.send(Self.large, timeLeft: .seconds(60)) }
+    let hasty = leader.send(Self.large, on: 2, timeLeft: .milliseconds(300))
     leader.bench.wait(.milliseconds(200))
     let (late, patient) = (
-      leader.send(Self.plain, timeLeft: .seconds(2)), leader.send(Self.plain, timeLeft: .seconds(60))
+      leader.send(Self.plain, timeLeft: .milliseconds(300)), leader.send(Self.plain, timeLeft: .seconds(60))
     )
     #expect(leader.bench.replies.map(\.number) == [hasty, late])
     #expect(leader.bench.replies.allSatisfy { $0.failure?.code == .overloaded && $0.failure?.outcome == .notApplied })
