@@ -21,7 +21,8 @@ extension LabCluster {
     try LabFiles.write(LabFiles.bytes(of: clusterFile), to: directory + "/other.json")
     let result = try await quartet(words: words + ["--cluster", directory + "/other.json"])
     guard result.code == 0 else { throw LabFailure("\(words): \(result.errors)") }
-    #expect(result.errors.contains("There is no master rules file here"), "\(words): \(result.errors)")
+    let hasServers = try await does("grant", "list").contains("a/service/fhir")
+    #expect(result.errors.contains("There is no master rules file here") == hasServers, "\(words): \(result.errors)")
     return String(result.text.dropLast())
   }
 

@@ -16,7 +16,7 @@ import Testing
   /// validates them (see ``judged``).
   private static let free: Set<String> = [
     "--person", "--complaint", "--telephone", "--note", "--danger", "--quantity", "--prescriber", "--clinician",
-    "--label", "--rules", "--compromised",
+    "--label", "--rules", "--compromised", "--approve",
     "--at", "--backup", "--into", "--key", "--restored", "--scratch", "--time", "--writer", "--administrator",
     "--distrust", "--purpose", "--after", "--as", "--oidc", "--id-table",
     "--since", "--until", "--operations", "--accept",
