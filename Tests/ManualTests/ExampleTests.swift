@@ -10,7 +10,7 @@ struct ExampleTests {
   @Test(
     "A page shows the file that is compiled here",
     arguments: [
-      ("Client", "Client/QuartetClient/README.md"), ("Transaction", "Client/QuartetClient/README.md"),
+      ("Client", "Client/QuartetClient/README.md"),
       ("Client", "Client/QuartetClient/QuartetClient.docc/QuartetClient.md"),
       ("Encounters", "Health/Encounters/QuartetEncounters.docc/QuartetEncounters.md"),
     ])
@@ -54,8 +54,6 @@ struct ExampleTests {
     #expect(try await [countCall(nodes: [node.address]), countCall(nodes: [node.address])] == [1, 2])
 
     let wales = node.keyspace("wales")
-    #expect(try await seat("A", at: "1", in: wales))
-    #expect(try await [seat("A", at: "2", in: wales), seat("B", at: "1", in: wales)] == [false, false])
     try await takeDesk(in: wales)
     #expect(try await wales.get("desks/7").value == nil)
   }

@@ -50,6 +50,8 @@ public struct WriteOptions: Hashable, Sendable {
   /// whose answer is missing, or that may have been sent before (``isNew``), is `unknown`.
   public var timeout: Interval?
   public var resending: Resending
+  /// The write is meant for patients' records, so it causes no warning.
+  package var mayWriteReserved = false
 
   /// What may be done when the answer does not come.
   public enum Resending: Hashable, Sendable {
@@ -72,6 +74,12 @@ public struct WriteOptions: Hashable, Sendable {
   }
 
   public static let standard = WriteOptions()
+
+  package static func forRecords(timeout: Interval?) -> WriteOptions {
+    var options = WriteOptions(timeout: timeout)
+    options.mayWriteReserved = true
+    return options
+  }
 }
 
 /// How old a stale answer may be.

@@ -19,7 +19,8 @@ extension ChangeSource {
   ///   - timeout: limits the wait for the lock, and not `body`. Zero tries once, and nil waits until the task is
   ///     cancelled. Each request gets at least a second, so the wait may be longer while the cluster is slow.
   /// - Throws: `deadlineExceeded` after `timeout`, and then `body` has not run. `lockLost` if the lock may have been
-  ///   lost, or `clusterReplaced`: then `body` is cancelled, and has ended before this returns.
+  ///   lost, or `clusterReplaced`: then `body` is cancelled, and has ended before this returns. `lockKeyWritten` if
+  ///   `body` has written the lock's own key.
   @_disfavoredOverload
   public func holdingLock<Result>(
     _ key: Key, timeToLive: Duration = .seconds(10), holder: Value = "", timeout: Duration? = nil,

@@ -22,7 +22,7 @@ extension ChangeSource {
   ///   - timeToLive: the lock of a holder that dies passes on after this time.
   ///   - holder: the key's value, which tells others who has the lock.
   /// - Throws: `lockLost` if the lock may have been lost, or `clusterReplaced`. `body` is cancelled then, and has ended
-  ///   before this returns.
+  ///   before this returns. `lockKeyWritten` if `body` has written the lock's own key.
   public func withLock<Result: Sendable>(
     _ key: Key, timeToLive: Interval = .seconds(10), holder: Value = "",
     _ body: @escaping @Sendable (KeyLock) async throws -> Result
@@ -61,22 +61,33 @@ extension ChangeSource {
     // The body may end before the other tasks notice that the lock was lost, as after a pause of the process. So
     // check again.
     let isInTime = Clock.now() < Self.end(of: timeToLive, since: lastRenewal.moment.withLock { $0 })
-    guard await free(lock) ?? isInTime else {
+    let freed: TransactionResult? = await free(lock)
+    guard freed?.succeeded ?? isInTime else {
       throw QuartetError.lockLost("it was no longer held when the closure returned")
+    }
+    if case .range(let found)? = freed?.responses.first, let written = found.items.first?.modRevision,
+      written != lock.token
+    {
+      throw QuartetError(
+        code: .lockKeyWritten, outcome: .applied,
+        message:
+          "the lock's own key was written while it was held, and freeing the lock has deleted it. Revision \(written) "
+          + "still has the value. Give the lock a key that holds no data", revision: written)
     }
     return result
   }
 
-  /// Frees the lock, and returns whether it was still held, or nil if the request failed. The key is deleted
-  /// explicitly, because a put by the holder may have detached it from the lease.
-  private func free(_ lock: KeyLock) async -> Bool? {
+  /// Frees the lock, and returns nil if the request failed. Otherwise the result has succeeded if the lock was still held,
+  /// and then begins with its last row. The key is deleted explicitly, because a put by the holder may have detached it
+  /// from the lease.
+  private func free(_ lock: KeyLock) async -> TransactionResult? {
+    let range = KeyRange(only: lock.key)
     let freeing = Transaction(
-      compares: [lock.fence], success: [.delete(KeyRange(only: lock.key), wantsPrevious: false)])
-    let wasHeld = await Task {
-      try? await transaction(freeing, options: WriteOptions(timeout: .seconds(2))).value.succeeded
-    }.value
+      compares: [lock.fence],
+      success: [.range(RangeQuery(range: range, keysOnly: true)), .delete(range, wantsPrevious: false)])
+    let result = await Task { try? await transaction(freeing, options: WriteOptions(timeout: .seconds(2))).value }.value
     await release(lock.lease)
-    return wasHeld
+    return result
   }
 
   /// Waits for the lock, and returns it with the time at which its lease was requested. The lease is requested only
@@ -93,6 +104,10 @@ extension ChangeSource {
       do throws(QuartetError) {
         let found = try await get(key, options: ReadOptions(timeout: timeLeft()))
         cause = "another holder has it"
+        if let row = found.value, row.lease == nil {
+          cause = "its key holds data without a lease, so it may never be free. Give the lock a key of its own"
+          (self as? Keyspace)?.client.warnings?.warn(.lockOfData, "a lock in \(name) is awaited, but \(cause)")
+        }
         if found.value != nil, try await !awaitDeletion(of: key, after: found.revision, until: end) { continue }
         let options = WriteOptions(timeout: min(timeToLive / 3, timeLeft() ?? timeToLive))
         let (sent, id) = (Clock.now(), try await grantLease(timeToLive, options: options).id)

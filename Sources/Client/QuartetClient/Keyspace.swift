@@ -4,6 +4,8 @@ public import QuartetModel
 public import QuartetWire
 
 /// One keyspace of a cluster, over a ``QuartetClient``.
+///
+/// Its reads, writes and transactions are listed under ``KeyValueStore``, and its watches and locks under ``ChangeSource``.
 public struct Keyspace: KeyValueStore {
   public let name: String
   let client: QuartetClient
@@ -62,6 +64,7 @@ public struct Keyspace: KeyValueStore {
     if let problem = command.leaseProblem {
       throw client.refusing(call, QuartetError(code: .invalidArgument, outcome: .notApplied, message: problem))
     }
+    if !options.mayWriteReserved { warnIfReserved(command) }
     let reply = try await client.perform(call, mayBeRepeat: !options.request.isZero && !options.isNew)
     guard case .applied(let bytes, let logTime) = reply.body else {
       throw .malformed("the response type does not match the command", outcome: .unknown, node: reply.header.node)
@@ -73,6 +76,16 @@ public struct Keyspace: KeyValueStore {
       throw .malformed("the result cannot be read: \(error)", outcome: .applied, node: reply.header.node)
     }
     return Reply(result, origin: Origin(reply.header), logTime: logTime)
+  }
+}
+
+extension Keyspace {
+  private func warnIfReserved(_ command: CommandBody) {
+    guard let warnings = client.warnings, let prefix = ReservedPrefixes.first(writtenBy: command), Nation(name) != nil else { return }
+    warnings.warn(
+      .reservedPrefix,
+      "this program puts or deletes keys under '\(prefix)' in \(name), where patients' records or their indexes are stored. "
+        + "Keep your own keys under 'app/'. 'quartet kv revert' undoes a write")
   }
 }
 

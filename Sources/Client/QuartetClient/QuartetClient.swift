@@ -35,6 +35,8 @@ public final class QuartetClient: Sendable {
     /// The suppliers whose nodes the client refuses. A cluster file adds those that it lists.
     public var refused = RefusedSuppliers()
     var hook: EventHook?
+    /// Whether a service made the client, and not one of Quartet's own programs.
+    var isOfService = false
 
     public init(
       name: String = "client", nation: Nation? = nil, preferredNode: String? = nil, timeout: Interval = .seconds(10),
@@ -59,6 +61,8 @@ public final class QuartetClient: Sendable {
   let usesTLS: Bool
   let reporter: EventReporter?
   let locks = HeldLocks()
+  /// It is nil in Quartet's own programs, which write patients' records on purpose.
+  let warnings: UsageWarnings?
   /// Is told if an address leads to another node, in the cases where a command goes on without that node's answer.
   package let warnOfOtherNode: @Sendable (String) -> Void
 
@@ -75,6 +79,8 @@ public final class QuartetClient: Sendable {
     } catch {
       throw QuartetError(code: .invalidArgument, outcome: .notApplied, message: "\(error)")
     }
+    var options = options
+    options.isOfService = true
     try self.init(nodes: nodes, options: options, credentials: credentials, reloads: true)
   }
 
@@ -84,6 +90,7 @@ public final class QuartetClient: Sendable {
     warnOfOtherNode: @escaping @Sendable (String) -> Void = { _ in }
   ) throws(QuartetError) {
     self.warnOfOtherNode = warnOfOtherNode
+    warnings = options.isOfService ? UsageWarnings() : nil
     guard !nodes.isEmpty else {
       throw QuartetError(code: .invalidArgument, outcome: .notApplied, message: "a client needs a node's address")
     }

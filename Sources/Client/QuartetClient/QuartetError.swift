@@ -46,6 +46,10 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
     public static let leaseNotFound = Code("leaseNotFound")
     /// The lock may have passed to another holder while its body ran.
     public static let lockLost = Code("lockLost")
+    /// The lock's body ran, but wrote the lock's own key, which freeing the lock has deleted. `revision` holds the value.
+    public static let lockKeyWritten = Code("lockKeyWritten")
+    /// `delete(prefix:)` was given an empty prefix, or one under which patients' records are stored. Nothing was done.
+    public static let reservedPrefix = Code("reservedPrefix")
     /// A node answered something that does not belong to the question.
     public static let malformedAnswer = Code("malformedAnswer")
     /// A key or value that was read is not the text or JSON that was asked for.
@@ -99,6 +103,8 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
   package var isOfCertificates = false
   /// The address leads to another node than the one that was asked.
   package var isOtherNode = false
+  /// Repeating the call could apply its change twice.
+  var isUnsafeToRetry = false
 
   public init(code: Code, outcome: Outcome, message: String, node: String? = nil, revision: Revision? = nil) {
     self.code = code
@@ -109,13 +115,14 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
   }
 
   /// Whether the same call may succeed later, without anybody changing anything. That is separate from whether a retry is
-  /// safe: a write whose ``outcome`` is `unknown` may be applied twice, unless it has an idempotency key.
+  /// safe: a write whose ``outcome`` is `unknown` may be applied twice, unless it has an idempotency key. For such an
+  /// outcome of `update` or `transact`, this is false.
   ///
   /// ```swift
-  /// catch let error as QuartetError where error.isRetryable && error.outcome == .notApplied { … }
+  /// do { try await keyspace.put(key, value) } catch where error.isRetryable && error.outcome == .notApplied { … }
   /// ```
   @_disfavoredOverload
-  public var isRetryable: Bool { Self.retryableCodes.contains(code) }
+  public var isRetryable: Bool { Self.retryableCodes.contains(code) && !isUnsafeToRetry }
 
   private static let retryableCodes: [Code] = [
     .deadlineExceeded, .unavailable, .overloaded, .notLeader, .notServing, .connectionLost, .internal, .unknownSession, .diskFull,

@@ -189,7 +189,7 @@ public struct RangeQuery: Hashable, Sendable {
   public var range: KeyRange
   /// As of this revision; zero: as of now (in a transaction: as of this step).
   public var revision: Revision
-  /// At most so many keys; 0: as many as ``QuartetBase/Limits`` allow.
+  /// At most so many keys; 0: as many as `Limits` allow.
   public var limit: Int
   public var keysOnly: Bool
   public var countOnly: Bool

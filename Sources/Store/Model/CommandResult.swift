@@ -74,13 +74,13 @@ public enum CommandRefusal: Hashable, Sendable {
   /// The session has said that it waits for this sequence no longer. Its memory is gone, and with it whether it was applied or
   /// given up.
   case acknowledgedBefore
-  /// More than ``QuartetBase/Limits/sessionWindowMax`` requests without acknowledgement. It cannot be remembered, so a copy of
+  /// More than `Limits.sessionWindowMax` requests without acknowledgement. It cannot be remembered, so a copy of
   /// the same command that arrives when there is room is executed: outcome unknown, and it may be sent again.
   case sessionWindowFull
   case tooManySessions
   /// The request id was used with another body.
   case requestReused
-  /// ``QuartetBase/Limits/rememberedRequestsMax`` are remembered. Outcome as with ``sessionWindowFull``.
+  /// `Limits.rememberedRequestsMax` are remembered. Outcome as with ``sessionWindowFull``.
   case requestMemoryFull
   /// The revision asked for is compacted; the oldest that can be read is given.
   case compacted(Revision)

@@ -2,7 +2,7 @@ public import QuartetBase
 
 /// The author of a command, as authenticated by the leader.
 public struct ProvenWriter: Hashable, Sendable, CustomStringConvertible {
-  /// The writer's ``QuartetBase/Principal`` as text, or empty without TLS.
+  /// The writer's `Principal` as text, or empty without TLS.
   public var name: String
   /// The node that passed the command on and vouches for `name`. It is empty if the writer sent the command itself.
   public var via: String

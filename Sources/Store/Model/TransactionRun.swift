@@ -239,6 +239,18 @@ extension Compare {
   }
 }
 
+extension Compare {
+  /// Whether the condition holds for a row that was read with its value, or for an absent key.
+  package func holds(for row: KeyValue?) -> Bool {
+    let head: RowHead? = row.map {
+      RowHead(
+        createRevision: $0.createRevision, modRevision: $0.modRevision, ordinal: 0, version: $0.version,
+        valueDigest: $0.value?.digest ?? .zero, valueBytes: 0, lease: nil)
+    }
+    return holds(for: head)
+  }
+}
+
 extension Compare.Relation {
   fileprivate func holds<Number: Comparable>(_ left: Number, _ right: Number) -> Bool {
     switch self {

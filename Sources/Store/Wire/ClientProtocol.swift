@@ -18,7 +18,7 @@ public struct ClientRequest: Hashable, Sendable {
     /// First on every connection.
     case hello(ClientHello)
     /// Put a command in the keyspace's log; answered when it was applied, or its fate is known. `command` holds the
-    /// canonical bytes of a ``QuartetModel/Command``, encoded once by the client and carried as they are.
+    /// canonical bytes of a `Command`, encoded once by the client and carried as they are.
     case propose(keyspace: String, command: [UInt8])
     case read(keyspace: String, ReadRequest)
     /// The routing: which nodes there are, who leads what.
@@ -84,9 +84,9 @@ public struct ReadRequest: Hashable, Sendable {
     case outcome(Identifier)
     /// What became of a session's request.
     case sessionOutcome(session: UInt64, sequence: UInt64)
-    /// The rows of these keys, at most ``QuartetBase/Limits/readKeysMax``, all as of one revision (zero: now). Answered as a range
+    /// The rows of these keys, at most `Limits.readKeysMax`, all as of one revision (zero: now). Answered as a range
     /// is, with those that are there, in the order of the question; with `more` when they have more than
-    /// ``QuartetBase/Limits/readBytesMax``.
+    /// `Limits.readBytesMax`.
     case rows([Key], revision: Revision)
 
     /// The revision as of which it is to be answered; zero: the newest.
@@ -128,7 +128,7 @@ public struct HistoryItem: Hashable, Sendable {
 
 /// What is known of a request.
 public enum RequestOutcome: Hashable, Sendable {
-  /// Applied at the revision; `result` holds the encoded ``QuartetModel/CommandResult`` unless it was too long.
+  /// Applied at the revision; `result` holds the encoded `CommandResult` unless it was too long.
   case applied(revision: Revision, succeeded: Bool, logTime: LogTime, result: [UInt8])
   /// Nothing is remembered: it was never applied, or its memory has expired. The caller knows which can be.
   case notRemembered
@@ -207,7 +207,7 @@ public struct ClientReply: Hashable, Sendable {
 
   public enum Body: Hashable, Sendable {
     case hello(version: UInt16)
-    /// The canonical bytes of a ``QuartetModel/CommandResult``, and the log time at which it was applied.
+    /// The canonical bytes of a `CommandResult`, and the log time at which it was applied.
     case applied(result: [UInt8], logTime: LogTime)
     case read(ReadResult)
     indirect case cluster(ClusterMap)
@@ -251,7 +251,7 @@ public enum FailureCode: UInt16, Hashable, Sendable, CaseIterable {
   case overloaded = 4
   case invalidArgument = 5
   case unknownKeyspace = 6
-  /// A limit of ``QuartetBase/Limits``.
+  /// A limit of `Limits`.
   case tooLarge = 7
   case tooStale = 8
   case compacted = 9

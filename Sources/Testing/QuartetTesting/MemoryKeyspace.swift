@@ -172,8 +172,15 @@ public final class MemoryKeyspace: ChangeSource {
     switch query {
     case .range(let range): ranges = [range]
     case .rows(let keys, let revision): ranges = keys.map { RangeQuery(range: KeyRange(only: $0), revision: revision) }
-    case .history, .outcome, .sessionOutcome:
-      throw QuartetError(code: .unsupported, outcome: .notApplied, message: "an in-memory keyspace supports only queries that return rows")
+    case .outcome(let request):
+      let (found, header) = state.withLock { ($0.remembered(request), $0.header) }
+      var outcome = RequestOutcome.notRemembered
+      if let found, found.keepUntil >= header.logTime {
+        outcome = .applied(revision: found.revision, succeeded: found.succeeded, logTime: found.logTime, result: found.result)
+      }
+      return Reply(.outcome(outcome), origin: origin(header.applied))
+    case .history, .sessionOutcome:
+      throw QuartetError(code: .unsupported, outcome: .notApplied, message: "an in-memory keyspace keeps no histories or sessions")
     }
     let (answers, applied) = state.withLock { memory in
       let newest = memory.header.applied

@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetClient
 import QuartetEncounters
 import QuartetJSON
 import QuartetSystem

@@ -13,5 +13,5 @@ func firstSteps(nodes: [String], station: String) async throws -> Rota? {
   print(try await wales.get("on-call").string ?? "nobody")
 
   try await wales.put("rota/\(station)", json: Rota(dispatchers: 4))
-  return try await wales.get("rota/\(station)").json(as: Rota.self)
+  return try await wales.get("rota/\(station)", as: Rota.self).value
 }

@@ -35,6 +35,10 @@ package struct Drain {
     if let similar = known.first(where: { $0.name.lowercased() == name.lowercased() }) { return similar }
 
     let names = Set(known.map(\.name)).sorted().joined(separator: ", ")
+    if !isSupplier, let supplier = ofSuppliers.first(where: { $0.name.lowercased() == name.lowercased() }) {
+      throw OperatingError(
+        .notApplied, "unknownNode", "there is no node '\(name)'; for the supplier, write --supplier \(supplier.name)")
+    }
     throw isSupplier
       ? OperatingError(.notApplied, "unknownSupplier", "there is no supplier '\(name)'; known suppliers: \(names)")
       : OperatingError(.notApplied, "unknownNode", "there is no node '\(name)'; known nodes: \(names)")

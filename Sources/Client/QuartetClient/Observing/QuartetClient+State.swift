@@ -1,6 +1,35 @@
+import QuartetBase
 import QuartetClientCore
+import QuartetNetwork
+import QuartetWire
 
 extension QuartetClient {
+  /// Waits until every keyspace has a leader. Calls do not need this, because each waits for its own keyspace.
+  ///
+  /// - Parameter timeout: nil waits until the task is cancelled.
+  /// - Throws: `deadlineExceeded` with what is missing, or an error that waiting cannot fix, such as `unauthorised`.
+  @_disfavoredOverload
+  public func waitUntilReady(timeout: Duration? = nil) async throws(QuartetError) {
+    let end: Moment? = timeout.map { Clock.now() + Interval($0) }
+    var cause: String = "no node has answered"
+    repeat {
+      do throws(QuartetError) {
+        let map = try await cluster(timeout: end.map { $0 - Clock.now() })
+        let present: State = await state
+        if present.isReady { return }
+        let missing: [String] = map.keyspaces.map(\.name).filter { present.leaders[$0] == nil }
+        cause =
+          missing.isEmpty
+          ? "the cluster is not bootstrapped" : "no leader of \(missing.joined(separator: ", ")) is known"
+        try? await Task.sleep(for: .milliseconds(100))
+      } catch {
+        guard error.isRetryable else { throw error }
+        if await state.nodes.isEmpty { cause = error.message }
+      }
+    } while end.map({ Clock.now() < $0 }) != false
+    throw QuartetError(code: .deadlineExceeded, outcome: .notApplied, message: "the cluster is not ready: \(cause)")
+  }
+
   /// What a client can reach at present. See ``QuartetClient/state``.
   ///
   /// ```swift

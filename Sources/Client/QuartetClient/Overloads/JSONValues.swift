@@ -48,6 +48,22 @@ extension QuartetModel.Operation {
 }
 
 extension KeyValueStore {
+  /// Reads the JSON of `key`. The reply's value is nil if the key does not exist.
+  @_disfavoredOverload
+  public func get<Content: Decodable & Sendable>(_ key: Key, as type: Content.Type, options: ReadOptions = .standard)
+    async throws(QuartetError) -> Reply<Content?>
+  {
+    try await get(key, options: options).map { row throws(QuartetError) in try row?.json(as: type) }
+  }
+
+  /// Reads the JSON of `key`. The reply's value is nil if the key does not exist.
+  @_disfavoredOverload
+  public func get<Content: Decodable & Sendable>(_ key: String, as type: Content.Type, options: ReadOptions = .standard)
+    async throws(QuartetError) -> Reply<Content?>
+  {
+    try await get(Key(key), as: type, options: options)
+  }
+
   /// Sets `key` to the JSON of `content`. With a lease, the key is deleted when the lease ends.
   @discardableResult @_disfavoredOverload
   public nonisolated(nonsending) func put(

@@ -160,6 +160,10 @@ public struct ArgumentParser: Sendable {
     if line.path.first == "kv", let hint = CommandSearch.leaseHint(for: name, after: line.path) {
       return line.error("'\(shown)' has no option \(name)", hint: hint)
     }
+    if name.dropFirst().first?.isNumber == true, !line.spec.arguments.isEmpty {
+      let hint = "put -- before an argument that begins with '-', and all options before that"
+      return line.error("'\(shown)' has no such option", hint: hint)
+    }
     let candidates = line.path.isEmpty ? root.optionsOfTree : line.spec.optionsOfTree
     let nearest = CommandSearch.option(meantBy: name, among: candidates.map(\.name))
     if let nearest, nearest != name { return line.error("'\(shown)' has no option \(name)", hint: "did you mean \(nearest)?") }

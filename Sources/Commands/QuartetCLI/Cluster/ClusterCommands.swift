@@ -74,17 +74,15 @@ enum ClusterCommands {
         return found
       }
       let before = try await leader()
+      if let target, case let names = try await client.cluster(timeout: timeout).nodes.map(\.name), !names.contains(target) {
+        let message = "there is no node '\(target)'; there are \(names.joined(separator: ", "))"
+        throw CommandFailure(.notApplied, QuartetError.Code.invalidArgument.name, message)
+      }
       if let target, before.leader == target {
         show(before, invocation)
         return .ok
       }
-      do {
-        try await client.transferLeadership(of: keyspace, to: target, timeout: timeout)
-      } catch {
-        let failure = CommandFailure(error)
-        guard failure.code == QuartetError.Code.invalidArgument.name, !invocation.isJSON else { throw failure }
-        throw failure.adding("Check the name of NODE: 'quartet cluster status' lists the nodes")
-      }
+      try await client.transferLeadership(of: keyspace, to: target, timeout: timeout)
       let after = try await Polling.first(until: Clock.now() + timeout, every: .milliseconds(20)) {
         let now = try await leader()
         let hasMoved = !now.leader.isEmpty && now.leader != before.leader

@@ -161,14 +161,18 @@ final class DevCluster {
 
   private func ended(_ position: Int, _ end: ChildProcess.End) throws {
     let name = children[position].node.name
-    children[position].node.pid = 0
+    let pid = exchange(&children[position].node.pid, with: 0)
     dead.set(name, isDead: true)
     if case .stopping = phase { return answer(name, 0, false) }
     if children[position].isStopping, !children[position].waiting.isEmpty {
       try startAgain(position)
     } else {
-      console.say("node \(name) \(end); the others keep running. Its log, \(plan.layout.log(name)), ends with:")
-      for line in lastLines(of: plan.layout.log(name), count: 3) { console.say("  \(line)") }
+      if plan.layout.wasKilledOnPurpose(pid) {
+        console.say("node \(name) was stopped by 'dev kill'; the others keep running.")
+      } else {
+        console.say("node \(name) \(end); the others keep running. Its log, \(plan.layout.log(name)), ends with:")
+        for line in lastLines(of: plan.layout.log(name), count: 3) { console.say("  \(line)") }
+      }
       let words = DevCommands.clusterWords(plan.layout)
       console.say("Start it again with: \(DevCommands.invokedName) dev restart \(name)\(words)")
     }

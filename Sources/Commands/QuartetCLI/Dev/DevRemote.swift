@@ -31,6 +31,9 @@ struct DevRemote {
     switch (invocation.argument(1), invocation.text("--supplier")) {
     case (let name?, nil):
       if let node = cluster.cluster.node(name) { return [node] }
+      if let supplier = nodes.first(where: { $0.supplier.lowercased() == name.lowercased() })?.supplier {
+        throw CommandFailure(.notApplied, "unknownNode", "there is no node '\(name)'; for the supplier, write --supplier \(supplier)")
+      }
       let names = nodes.map(\.name).joined(separator: ", ")
       throw CommandFailure(.notApplied, "unknownNode", "there is no node '\(name)'; there are \(names)")
     case (nil, let supplier?):
@@ -47,6 +50,7 @@ struct DevRemote {
     let nodes = try namedNodes()
     try requireSettings(of: nodes)
     let running = nodes.filter { ProcessTable.isNode($0.pid, configuration: layout.settings($0.name)) }
+    layout.noteKilling(running.map(\.pid) + (invocation.has("--supplier") ? nodes.compactMap(\.servePID) : []))
     for node in running { kill(node.pid, SIGKILL) }
     if invocation.has("--supplier") { DevServers.kill(beside: nodes, of: layout, timeout: Self.grace) }
     for node in running

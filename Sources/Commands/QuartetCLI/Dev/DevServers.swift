@@ -62,7 +62,9 @@ struct DevServers {
     for (name, pid) in processes {
       guard let end = ChildProcess.reap(pid) else { continue }
       processes[name] = nil
-      console.say("the 'quartet serve' of \(name) \(end); see \(plan.layout.serveLog(name))")
+      let fate =
+        plan.layout.wasKilledOnPurpose(pid) ? "was stopped by 'dev kill'" : "\(end); see \(plan.layout.serveLog(name))"
+      console.say("the 'quartet serve' of \(name) \(fate)")
     }
   }
 

@@ -1,4 +1,5 @@
 import QuartetEncounters
+import QuartetClient
 
 /// `quartet kv …`: what the commands take. What they do stands in ``KVReads`` and ``KVWrites``.
 enum KVCommands {

@@ -142,6 +142,9 @@ struct KVReads {
       countOnly: invocation.has("--count"), reverse: invocation.has("--reverse"))
   }
 
+  private static let openRangeHint =
+    "The range goes from START to the last key. For only the keys that begin with START, add --prefix."
+
   /// Reads page by page as of the first page's revision. Text is printed as it comes; JSON is one document.
   private func printPages(
     _ query: RangeQuery, _ limit: Int, _ freshness: Freshness, _ output: RowOutput, of store: some KeyValueStore
@@ -159,7 +162,10 @@ struct KVReads {
       if query.revision == .zero { query.revision = answer.origin.revision }
       count = count ?? answer.value.count
       for row in answer.value.items {
-        if !row.key.bytes.starts(with: openStart) { isBeyondPrefix = true }
+        if !isBeyondPrefix, !invocation.isJSON, !row.key.bytes.starts(with: openStart) {
+          isBeyondPrefix = true
+          console.say(Self.openRangeHint)
+        }
         if invocation.isJSON { rows.append(output.json(row)) } else { console.line(output.line(row)) }
       }
       left -= answer.value.items.count
@@ -169,9 +175,8 @@ struct KVReads {
         } else if let age = answer.ageText {
           console.say(age)
         }
-        if isBeyondPrefix, !invocation.isJSON {
-          console.say("The range goes from START to the last key. For only the keys that begin with START, add --prefix.")
-        }
+        // A long listing has pushed the first hint off the screen.
+        if isBeyondPrefix, limit - left > 20 { console.say(Self.openRangeHint) }
         if count == 0, !invocation.isJSON {
           console.say("no keys in that range in \(answer.origin.keyspace)")
           invocation.hintAtWhyNoKeyMatched()

@@ -118,7 +118,11 @@ struct KVWrites {
         ] + (revert.map { [JSONMember("revert", .string($0))] } ?? [])))
     } else {
       confirm("deleted \(reply.value.count) key\(reply.value.count == 1 ? "" : "s")", reply.origin)
-      if reply.value.count == 0 { invocation.hintAtWhyNoKeyMatched() }
+      if reply.value.count == 0, invocation.takesPrefixForKey {
+        console.say("there is no such exact key. To delete all keys that begin with it, add --prefix")
+      } else if reply.value.count == 0 {
+        invocation.hintAtWhyNoKeyMatched()
+      }
       if isRange {
         let extent = invocation.has("--prefix") ? "with that prefix" : "from the first argument up to, but not including, the second"
         console.say("The deletion covered every key \(extent).")

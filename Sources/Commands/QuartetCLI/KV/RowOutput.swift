@@ -118,6 +118,9 @@ extension Invocation {
 
   var keyspaceName: String { text("--keyspace") ?? Nation.england.description }
 
+  /// Whether the only argument looks like a prefix, but is used as one key.
+  var takesPrefixForKey: Bool { argument(0)?.hasSuffix("/") == true && argument(1) == nil && !has("--prefix") }
+
   func hintAtWhyNoKeyMatched() {
     if argument(0)?.contains("*") == true {
       console.say("'*' is not a wildcard: 'kv range' and 'kv delete' take a prefix without it, and --prefix")

@@ -51,6 +51,9 @@ enum WatchCommand {
         guard error.code == .futureRevision else { throw error }
         throw CommandFailure.usage("--after is beyond the newest revision: \(error.message)")
       }
+      if !invocation.isJSON, invocation.takesPrefixForKey {
+        console.say("watching only this exact key. To watch all keys that begin with it, add --prefix")
+      }
       var lag = WatchLagReporter(console)
       for try await var update in watch {
         if update.changes.count >= left {

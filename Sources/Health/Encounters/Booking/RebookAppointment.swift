@@ -1,5 +1,5 @@
 /// Moves a booking to another slot of the same nation, in one transaction. For a slot in another nation, use
-/// ``EncounterStore/rebook(_:to:as:)``.
+/// ``EncounterStore/rebook(_:as:)``.
 public struct RebookAppointment: EncounterOperation {
   public static let name = "rebookAppointment"
   public var appointment: ResourceID

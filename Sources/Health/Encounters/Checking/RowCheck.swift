@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetClient
 import QuartetJSON
 import QuartetModel
 
@@ -21,7 +22,7 @@ struct RowCheck {
   }
 
   /// The first key components of the rows that encounter operations write. Other keys may belong to other applications.
-  static let words: Set<String> = ["r", "v", "h", "hv", "rq", "rc", "un", "meta", "ix", "q", "u", "ob"]
+  static let words: Set<String> = Set(ReservedPrefixes.ofOperations)
 
   /// Returns true if the key has a prefix that encounter operations write.
   static func isOfOperations(_ key: Key) -> Bool {

@@ -125,6 +125,8 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
       throw QuartetError(
         code: .unsupported, outcome: .notApplied, message: "a check may read stale data, so it must not write")
     }
+    var options = options
+    options.mayWriteReserved = true
     try await shared.chooseKeys(timeout: options.timeout)
     guard case .transaction(let transaction) = command else { return try await store.write(command, options: options) }
     let reading = ReadOptions(timeout: options.timeout)

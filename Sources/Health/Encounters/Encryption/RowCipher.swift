@@ -1,4 +1,5 @@
 package import QuartetBase
+import QuartetClient
 package import QuartetModel
 
 /// Encrypts and decrypts the values of one keyspace. Each ciphertext is bound to its keyspace and row key, so it cannot

@@ -6,7 +6,7 @@ import QuartetIdentifiers
 ///
 /// An id made here is a letter for the nation where the resource is at home, a hyphen, and 26 characters of Base32: so
 /// any id tells its keyspace. Imported resources keep the id they came with; for these the home has to be said or looked
-/// up (``EncounterStore/locate(_:_:)``).
+/// up (``EncounterStore/locate(_:_:near:timeout:)``).
 public struct ResourceID: Hashable, Comparable, Sendable, CustomStringConvertible, Encodable {
   /// As it stands in `id` and in references.
   public let text: String

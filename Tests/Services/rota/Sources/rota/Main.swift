@@ -40,7 +40,7 @@ func serve(nodes: [String], options: QuartetClient.Options) async throws {
 }
 
 private func work(with quartet: QuartetClient) async throws {
-  while await !quartet.state.isReady { try await Task.sleep(for: .milliseconds(200)) }
+  try await quartet.waitUntilReady()
   let wales = quartet.keyspace(.wales)
   let starts = try await wales.update("report/starts", as: Int.self) { ($0 ?? 0) + 1 }.value
   log("ready, start number \(starts)")

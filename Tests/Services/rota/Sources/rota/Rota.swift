@@ -62,11 +62,20 @@ actor Rota<Store: ChangeSource> {
       let dispatchers = stations.values.reduce(0, +)
       if let through, dispatchers != published {
         let report = Report(through: through, dispatchers: dispatchers)
-        let write = Transaction(compares: [fence], success: [try .put(key: "report/total", json: report)])
-        guard try await store.transaction(write).value.succeeded else { return }
+        try await publish(report, while: fence)
         published = dispatchers
       }
       try await Task.sleep(for: .milliseconds(100))
+    }
+  }
+
+  /// Replaces the report and keeps the one before, while the lock is held.
+  private func publish(_ report: Report, while fence: Compare) async throws {
+    try await store.transact(request: .random(), fence: fence) { draft in
+      if let last = try await draft.get("report/total", as: Report.self) {
+        try draft.put("report/previous", json: last)
+      }
+      try draft.put("report/total", json: report)
     }
   }
 }
