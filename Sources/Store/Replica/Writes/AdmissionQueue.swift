@@ -85,7 +85,8 @@ struct AdmissionQueue: Sendable {
   /// - Parameter capacity: that of the log. Four times as many bytes may wait here.
   mutating func add(_ write: Write, capacity: Int, at now: Moment) -> Bool {
     let known: Int? = places[write.owner]
-    guard memory + (known.map { lanes[$0].memory } ?? 0) + 2 * write.memory <= 4 * capacity else { return false }
+    let own: Int = known.map { lanes[$0].memory } ?? 0
+    guard memory + own + 2 * write.memory <= 4 * capacity else { return false }
     let place: Int = known ?? lanes.count
     if known == nil {
       places[write.owner] = place
