@@ -81,6 +81,30 @@ struct TransactTests {
     #expect(try await store.get("paid").string == "twin" && reply.value.result == nil)
   }
 
+  @Test("Of two calls that send the same write under one key, only one has applied it")
+  func sameWrite() async throws {
+    let key = Identifier.random()
+    let reply = try await store.transact(request: key) { draft in
+      try await store.transact(request: key) { $0.put("paid", "yes") }
+      draft.put("paid", "yes")
+    }
+    #expect(reply.value.result == nil)
+  }
+
+  @Test("A closure that ignores a failed read writes nothing, and one that rewrites a key keeps its lease")
+  func ignoredFailure() async throws {
+    let lease = try await store.grantLease(.seconds(600))
+    try await store.put("count", json: 41, lease: lease.id)
+    func increment() async throws {
+      try await store.transact { try $0.put("count", json: ((try? await $0.get("count", as: Int.self)) ?? 0) + 1) }
+    }
+    store.intercept { if case .read = $0 { .refused } else { .normal } }
+    #expect(await failure(of: increment)?.outcome == .notApplied)
+    store.intercept(nil)
+    try await increment()
+    #expect(try store.rows[0].json(as: Int.self) == 42 && store.rows[0].lease == lease.id)
+  }
+
   @Test("200 concurrent updates of one key need few requests")
   func contention() async throws {
     let node = try await Quartet.ephemeral()

@@ -28,6 +28,7 @@ struct CommitRun: Sendable {
   }
 
   private var timeLeft: Interval? { end.map { $0 - Clock.now() } }
+  var hasKey: Bool { idempotency != nil }
   var readOptions: ReadOptions { ReadOptions(timeout: timeLeft) }
 
   /// Returns the error of one request as that of the whole call.
@@ -75,6 +76,7 @@ struct CommitRun: Sendable {
   private nonisolated(nonsending) mutating func commit(_ draft: QuartetClient.TransactionDraft) async throws -> Reply<
     Void
   >? {
+    try draft.requireCompleteReads()
     // All reads were of one revision, so without writes there is nothing to check.
     if !draft.hasWrites, fence == nil, idempotency == nil, let snapshot = draft.snapshot {
       return Reply((), origin: snapshot)

@@ -5,8 +5,7 @@ extension QuartetClient {
   /// The result of a `transact` or `update` that has an idempotency key. The reply's revision is that of the write in
   /// both cases.
   public enum Once<Result: Sendable>: Sendable {
-    /// The write was applied, with this result of the closure. Two concurrent calls with one key may both be told so,
-    /// if they wrote the same.
+    /// This call has applied the write, with this result of the closure.
     case applied(Result)
     /// An earlier call with this key was applied. Its closure's result is not stored.
     case alreadyApplied
@@ -52,7 +51,8 @@ extension KeyValueStore {
   /// Runs `body` and commits its writes once, however often this is called with `request`, by any process.
   ///
   /// - Parameters:
-  ///   - request: the idempotency key. Store it before the first call. To learn what became of it, call this again:
+  ///   - request: the idempotency key. Store it before the first call, and use it for nothing else: a different
+  ///     closure under the same key is taken for a repeat. To learn what became of it, call this again:
   ///     ``outcome(of:options:)`` does not know it.
   ///   - keepFor: for how long after the first attempt a repeat is recognised; at most 7 days.
   ///   - fence: a lock's ``KeyLock/fence``, which must hold at the commit.

@@ -158,7 +158,7 @@ extension QuartetClient.TransactionDraft {
   {
     let row: KeyValue? = try await storedRow(key)
     let value: Value? = try change(row)
-    if let value { put(key, value, lease: row?.lease) } else { delete(key) }
+    if let value { put(key, value) } else { delete(key) }
     return value
   }
 
@@ -167,7 +167,7 @@ extension QuartetClient.TransactionDraft {
   ) async throws -> Content {
     let row: KeyValue? = try await storedRow(key)
     let content: Content = try change(try row?.json(as: type))
-    try put(key, json: content, lease: row?.lease)
+    try put(key, json: content)
     return content
   }
 }

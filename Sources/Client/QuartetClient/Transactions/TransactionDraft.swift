@@ -18,8 +18,10 @@ extension QuartetClient {
     private var writes: [Key: (value: Value?, lease: LeaseID?)] = [:]
     /// Where the first read was answered, whose revision all later reads use.
     private(set) var snapshot: Origin?
-    private(set) var isCompacted: Bool = false
+    /// It is kept because the closure may catch it, and then write as if the key did not exist.
+    private var readFailure: QuartetError?
 
+    var isCompacted: Bool { readFailure?.code == .compacted }
     var hasWrites: Bool { !writes.isEmpty }
 
     init(_ store: any KeyValueStore, for attempt: CommitRun) {
@@ -43,8 +45,12 @@ extension QuartetClient {
       try await get(key)?.json(as: type)
     }
 
-    /// Sets `key` to `value`. With a lease, the key is deleted when the lease ends.
-    public func put(_ key: Key, _ value: Value, lease: LeaseID? = nil) { writes[key] = (value, lease) }
+    /// Sets `key` to `value`. With a lease, the key is deleted when the lease ends. A key that the closure has read keeps
+    /// its lease, unless the closure has deleted it since.
+    public func put(_ key: Key, _ value: Value, lease: LeaseID? = nil) {
+      let kept: LeaseID? = if let write = writes[key] { write.lease } else { rows[key]??.lease }
+      writes[key] = (value, lease ?? kept)
+    }
 
     /// Sets `key` to the JSON of `content`. With a lease, the key is deleted when the lease ends.
     public func put(_ key: Key, json content: some Encodable, lease: LeaseID? = nil) throws(QuartetError) {
@@ -69,11 +75,12 @@ extension QuartetClient {
         snapshot = snapshot ?? reply.origin
         for (key, row) in zip(missing, reply.value) { rows[key] = .some(row) }
       } catch {
-        // This is recorded, because the closure may catch the error.
-        if error.code == .compacted { isCompacted = true }
+        readFailure = readFailure ?? attempt.failure(error)
         throw attempt.failure(error)
       }
     }
+
+    func requireCompleteReads() throws(QuartetError) { if let readFailure { throw readFailure } }
 
     /// Returns the transaction that makes the writes if the fence holds and no row that was read has changed.
     func transaction(fence: Compare?) throws(QuartetError) -> Transaction {
@@ -97,6 +104,12 @@ extension QuartetClient {
       }
       // The fence's row tells a lost lock from a conflict.
       if let fence { transaction.failure = [.range(RangeQuery(range: KeyRange(only: fence.key)))] }
+      // The random limit changes nothing, but makes this attempt's bytes differ from those of any other call. So of two
+      // calls that send the same writes under one id, only one is told that it has applied them.
+      if attempt.hasKey, let key = compares.first?.key ?? writes.keys.min() {
+        let mark = RangeQuery(range: KeyRange(only: key), limit: Int.random(in: 1..<1 << 30), countOnly: true)
+        transaction.failure.append(.range(mark))
+      }
       return transaction
     }
   }
