@@ -519,7 +519,7 @@ tests:
       - {series: 'quartet_serve_rules_unapproved{job="s", instance="c"}', values: 2x20}
       - {series: 'quartet_serve_rules_unapproved{job="s", instance="d"}', values: 2x10 0x9}
     promql_expr_test:
-      - expr: *firing
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing", job="s"})
         eval_time: 16m
         exp_samples:
           - {labels: '{alertname="QuartetClusterAllowsMoreThanRulesFile", instance="c"}', value: 1}
