@@ -166,8 +166,10 @@ extension ClusterScenarios {
         try await store.withLock("lock") { _ in store.advance(by: .seconds(11)) }
       }
       #expect(error?.code == .lockLost)
-      try await store.withLock("lock") { _ = try await store.put($0.key, "second phase") }
-      #expect(store.rows.isEmpty)
+      let written = await #expect(throws: QuartetError.self) {
+        try await store.withLock("lock") { _ = try await store.put($0.key, "second phase") }
+      }
+      #expect(written?.code == .lockKeyWritten && store.rows.isEmpty)
     }
 
     @Test("A holder whose key is deleted is cancelled and told")

@@ -149,6 +149,8 @@ extension ClusterScenarios {
       }
       try await awaitAnswer("quartet-deploy rules")
       try await untilLogged("the cluster allows more than this server's rules file: the token health/token/night")
+      let metrics = try await FHIRCaller(address: server.address, token: token).send("GET", "/metrics").text
+      #expect(metrics.contains("\nquartet_serve_rules_unapproved 1\n"))
       let plan = try JSONValue(parsing: try await lab.does("rules", "export", "--plan", "--json"))
       try await lab.does("rules", "export", "--approve", try #require(plan["code"]?.string))
       try await awaitAnswer("it has only the role dispatch")

@@ -53,7 +53,9 @@ extension World {
   private func drawSupplierToFail() -> [Int]? {
     for leader in shuffled(clients.compactMap { self.leader(of: $0.group) }) {
       let others = core.filter { nodes[$0].supplier != nodes[leader].supplier }
-      guard Set(others.map { nodes[$0].supplier }).count >= 2, suffice(others) else { continue }
+      // The members refuse a node that was removed, so its reports reach nobody.
+      let reporting = others.filter { node in genesis.groups.contains { isMember(nodes[node], $0.group) } }
+      guard Set(reporting.map { nodes[$0].supplier }).count >= 2, suffice(others) else { continue }
       return core.filter { !others.contains($0) }
     }
     return nil

@@ -163,8 +163,11 @@ extension ClusterScenarios {
         ]
         let metrics = try await first.send("GET", "/metrics").text
         // Only a server with OpenID Connect settings has their metrics, which `SignIns.changingFiles` checks.
-        #expect(!metrics.contains("quartet_serve_oidc_"))
-        for name in LabFiles.text(of: Lab.package + "/cluster/alerts.yml").matches(of: /quartet_serve_(?!oidc_)\w+/) {
+        // The same holds for a rules file, and `RulesFile.commands`.
+        #expect(!metrics.contains("quartet_serve_oidc_") && !metrics.contains("quartet_serve_rules_"))
+        for name in LabFiles.text(of: Lab.package + "/cluster/alerts.yml").matches(
+          of: /quartet_serve_(?!oidc_|rules_)\w+/)
+        {
           #expect([" ", "{"].contains { metrics.contains("\n\(name.output)\($0)") }, "an alert rule names this metric")
         }
         for (round, race) in races.enumerated() {
