@@ -17,6 +17,9 @@ final class HTTPConnection {
     var response: HTTPResponse?
   }
 
+  /// Where its large upload stands in ``UploadTurns``.
+  enum Turn { case waiting, granted }
+
   let id: ConnectionID
   let peer: Address
   let local: Address
@@ -29,6 +32,8 @@ final class HTTPConnection {
   var takesNoMore = false
   /// Reading waits for answers to be given or to be read by the peer.
   var isPaused = false
+  /// It is nil unless a large upload is being read or answered.
+  var turn: Turn?
   /// The peer has ended its side.
   var hasEnded = false
   /// The answer that is being sent in pieces. It is the last of the connection.
@@ -70,8 +75,17 @@ final class HTTPConnection {
     if let body { held.bodies.remove(body) }
     // The next request of a connection may show another token.
     let known = taken ? nil : body?.sender
-    body = parser.pending.map { UnfinishedBodies.Body(sender: known ?? sender($0), bytes: $0.body.count) }
+    body = parser.pending.map {
+      UnfinishedBodies.Body(sender: known ?? sender($0), bytes: $0.body.count, hasTurn: turn == .granted)
+    }
     if let body { held.bodies.add(body) }
+  }
+
+  /// The time that an upload has waited for its turn does not count against its sender.
+  func grantTurn(at now: Moment) {
+    turn = .granted
+    begun = now
+    waitsSince = now
   }
 
   /// Adds a request; returns its sequence.
@@ -117,6 +131,7 @@ final class HTTPConnection {
     case .header: return min(waitsSince + limits.headerTimeout, begun + limits.requestTimeout)
     // A peer that waits for `100 Continue` behind earlier answers is waiting for us.
     case .body:
+      if turn == .waiting { return waitsSince + limits.turnTimeout }
       if parser.wantsContinue && !pending.isEmpty { return .never }
       return min(waitsSince + limits.bodyTimeout, begun + limits.requestTimeout)
     }

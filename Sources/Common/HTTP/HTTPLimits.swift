@@ -36,6 +36,10 @@ public struct HTTPLimits: Hashable, Sendable {
   /// The share of one proven caller in these. One body of the largest size always fits. The count is bounded too, because
   /// each body holds a connection.
   public var unfinishedOfCaller = Bodies(count: 512, bytes: 32 << 20)
+  /// A proven caller's bodies that declare this size or more take turns, within the bytes of ``unfinishedOfCaller``.
+  package var largeBodyBytes: Int = .max
+  /// How long such a body waits for its turn; then it is answered 503.
+  package var turnTimeout: Interval = .seconds(5)
   /// What all unproven callers may hold together. It does not count towards ``unfinishedBytesMax``.
   public var unfinishedOfUnproven = Bodies(count: 64, bytes: 1 << 20)
   /// Without a request, from the connection's beginning or its last answer; then it is closed.

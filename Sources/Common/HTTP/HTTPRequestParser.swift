@@ -58,6 +58,12 @@ public struct HTTPRequestParser: Sendable {
     }
   }
 
+  /// The declared length of the body that is being read. A chunked body has none.
+  var declaredBytes: Int? {
+    guard case .fixedBody(let left) = state, let pending else { return nil }
+    return pending.body.count + left
+  }
+
   /// Says that `100 Continue` was sent.
   public mutating func continueWasSent() { wantsContinue = false }
 

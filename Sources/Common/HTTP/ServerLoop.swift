@@ -38,6 +38,7 @@ final class ServerLoop: ReactorHandler {
   /// Who sent the last request of each connection, and the size of its answer. It stays while the output is flushed.
   private var senders: [ConnectionID: (sender: UnfinishedBodies.Sender, answerBytes: Int)] = [:]
   private let held: HeldBytes
+  private var uploads: UploadTurns
   private var deadlines = DeadlineQueue()
   private var batch: [Answer] = []
   private var stopsAt: Moment?
@@ -64,6 +65,7 @@ final class ServerLoop: ReactorHandler {
     self.control = control
     self.proving = proving
     held = HeldBytes(limits: limits)
+    uploads = UploadTurns(bytesMax: limits.unfinishedOfCaller.bytes)
     self.refusing = refusing
     self.handler = handler
   }
@@ -107,7 +109,25 @@ final class ServerLoop: ReactorHandler {
     connection.noteParsed(since: before, taken: taken, at: reactor.now) { sender(of: $0, on: connection) }
     if let body = connection.body, let refusal = held.bodies.refusal(of: body) { refuse(connection, refusal) }
     if taken || connection.parser.phase != before || before != .header { connection.waitsSince = reactor.now }
+    askForTurn(connection)
     settle(connection)
+  }
+
+  private func askForTurn(_ connection: HTTPConnection) {
+    guard connection.turn == nil, !connection.takesNoMore, case .proven(let caller)? = connection.body?.sender,
+      let bytes = connection.parser.declaredBytes, bytes >= limits.largeBodyBytes
+    else { return }
+    connection.turn = uploads.add(connection.id, of: caller, bytes: bytes) ? .granted : .waiting
+    if connection.turn == .waiting { reactor.pauseReading(connection.id) }
+  }
+
+  private func endTurn(of id: ConnectionID) {
+    for next in uploads.remove(id) {
+      guard let connection = connections[next], connection.turn == .waiting, !connection.takesNoMore else { continue }
+      connection.grantTurn(at: reactor.now)
+      reactor.resumeReading(next)
+      settle(connection)
+    }
   }
 
   func drained(_ id: ConnectionID) {
@@ -121,6 +141,7 @@ final class ServerLoop: ReactorHandler {
   func closed(_ id: ConnectionID, reason: CloseReason) {
     connections[id] = nil
     senders[id] = nil
+    endTurn(of: id)
   }
 
   func turn(at now: Moment) -> Moment {
@@ -246,6 +267,8 @@ final class ServerLoop: ReactorHandler {
       context.keepsAlive = !closes
       write(response, context, to: connection.id)
       senders[connection.id]?.answerBytes = response.body.count
+      if connection.turn.take() == .waiting { reactor.resumeReading(connection.id) }
+      endTurn(of: connection.id)
       if let stream = response.stream {
         connection.streaming = (stream, context)
         stream.attach { [streams = control.streams, id = connection.id] in streams.put(id) }
@@ -307,7 +330,7 @@ final class ServerLoop: ReactorHandler {
         connections[connection.id] = nil
         return reactor.close(connection.id, afterFlush: true)
       }
-    } else if connection.parser.wantsContinue && connection.pending.isEmpty {
+    } else if connection.parser.wantsContinue && connection.pending.isEmpty && connection.turn != .waiting {
       reactor.send(connection.id, ResponseWriter.continueLine)
       connection.parser.continueWasSent()
       connection.waitsSince = reactor.now
@@ -336,7 +359,8 @@ final class ServerLoop: ReactorHandler {
         reactor.close(connection.id, afterFlush: waiting == 0)
       }
     } else {
-      refuse(connection, HTTPRefusal(.requestTimeout, "the request did not arrive in time"))
+      let late = HTTPRefusal(.requestTimeout, "the request did not arrive in time")
+      refuse(connection, connection.turn == .waiting ? UnfinishedBodies.overShare : late)
       settle(connection)
     }
   }

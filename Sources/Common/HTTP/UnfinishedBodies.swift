@@ -14,11 +14,13 @@ final class UnfinishedBodies {
   struct Body {
     let sender: Sender
     var bytes: Int
+    /// ``UploadTurns`` bounds such bodies, so their bytes count only towards the total.
+    var hasTurn: Bool
   }
 
   private static let crowded = HTTPRefusal(
     .serviceUnavailable, "too many requests are being sent at once; try again later")
-  private static let overShare = HTTPRefusal(
+  static let overShare = HTTPRefusal(
     .serviceUnavailable, "this caller is sending too many requests at once; finish those first, and try again")
   private static let overAllowance = HTTPRefusal(
     .serviceUnavailable,
@@ -33,7 +35,7 @@ final class UnfinishedBodies {
   func add(_ body: Body) {
     var own = held[body.sender] ?? HTTPLimits.Bodies(count: 0, bytes: 0)
     own.count += 1
-    own.bytes += body.bytes
+    if !body.hasTurn { own.bytes += body.bytes }
     held[body.sender] = own
     bytes += body.bytes
   }
@@ -41,7 +43,7 @@ final class UnfinishedBodies {
   func remove(_ body: Body) {
     guard var own = held[body.sender] else { preconditionFailure("a body was removed that was never added") }
     own.count -= 1
-    own.bytes -= body.bytes
+    if !body.hasTurn { own.bytes -= body.bytes }
     held[body.sender] = own.count == 0 ? nil : own
     bytes -= body.bytes
   }
@@ -59,7 +61,8 @@ final class UnfinishedBodies {
       return exceeds(count: allowance.count, bytes: allowance.bytes) ? Self.overAllowance : nil
     case .proven:
       let share = limits.unfinishedOfCaller
-      if exceeds(count: share.count, bytes: max(share.bytes, limits.bodyBytesMax)) { return Self.overShare }
+      let bytesMax: Int = max(share.bytes, limits.bodyBytesMax)
+      if !body.hasTurn, exceeds(count: share.count, bytes: bytesMax) { return Self.overShare }
     }
     let admitted = bytes - (held[.unproven]?.bytes ?? 0)
     return admitted > limits.unfinishedBytesMax && !isSmall ? Self.crowded : nil

@@ -268,6 +268,7 @@ public final class NodeServer: Sendable {
       var limits = HTTPLimits()
       limits.headerBytesMax = configuration.service.httpHeaderBytesMax
       limits.bodyBytesMax = configuration.service.httpBodyBytesMax
+      limits.largeBodyBytes = 512 << 10
       limits.idleTimeout = configuration.service.httpIdle
       limits.requestTimeout = configuration.service.httpRequestMax
       limits.connectionsMax = min(limits.connectionsMax, configuration.service.maxConnections)

@@ -82,6 +82,46 @@ struct UnfinishedBodyTests {
     }
   }
 
+  @Test("A caller's large uploads take turns, and hold up no other caller", arguments: [true, false])
+  func turns(isFinished: Bool) throws {
+    var limits = HTTPLimits()
+    limits.largeBodyBytes = 9_000
+    limits.unfinishedOfCaller.bytes = 10_000
+    limits.turnTimeout = .hangLimit
+    try serving(limits) { address in
+      var first: Upload? = try begin(address, as: "greedy", bytes: 8_000)
+      let second = try Upload(to: address, as: "greedy")
+      try settle(address)
+      #expect(try Upload(to: address, as: "desk").status() == 100)
+      if isFinished {
+        try first?.send(1_000)
+        #expect(try first?.status() == 200)
+      } else {
+        first = nil
+      }
+      #expect(try second.status() == 100)
+      try second.send(9_000)
+      #expect(try second.status() == 200)
+      withExtendedLifetime(first) {}
+    }
+  }
+
+  @Test("A large upload whose turn does not come is refused unread")
+  func noTurn() throws {
+    var limits = HTTPLimits()
+    limits.largeBodyBytes = 9_000
+    limits.unfinishedOfCaller.bytes = 10_000
+    limits.turnTimeout = .milliseconds(1)
+    limits.bodyTimeout = .hangLimit
+    try serving(limits) { address in
+      let first = try begin(address, as: "greedy", bytes: 0)
+      #expect(try Upload(to: address, as: "greedy").status() == 503)
+      try first.send(9_000)
+      #expect(try first.status() == 200)
+      #expect(try Upload(to: address, as: "greedy").status() == 100)
+    }
+  }
+
   @Test("At the limit a new connection takes the place of an idle one, and never of an upload")
   func idleConnections() throws {
     var limits = HTTPLimits()
