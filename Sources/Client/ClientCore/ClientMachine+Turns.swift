@@ -50,7 +50,8 @@ extension ClientMachine {
       let id = routes[slot].writers[writer].queue.first(where: { calls[$0]?.place == .queued }),
       let index = calls.index(forKey: id)
     else { return false }
-    let (weight, deadline): (Int, Moment) = (calls.values[index].weight, calls.values[index].deadline)
+    let weight: Int = calls.values[index].weight
+    let deadline: Moment = calls.values[index].deadline
     let (session, wantsAnother): (Int?, Bool) = chooseSession(for: writer, slot)
     defer { if wantsAnother { open(slot, at: now, into: &effects) } }
     guard let session, routes[slot].stalled.waiting < configuration.queueMax,
@@ -92,7 +93,8 @@ extension ClientMachine {
       case .write(_, let write) = calls.values[index].body
     else { preconditionFailure("\(id) is not a write") }
     // The session is not held in a variable, because it would be copied with its whole window when it changes.
-    let (name, lowest): (UInt64, UInt64) = (routes[slot].sessions[session].id, routes[slot].sessions[session].lowest)
+    let name: UInt64 = routes[slot].sessions[session].id
+    let lowest: UInt64 = routes[slot].sessions[session].lowest
     let sequence: UInt64 = routes[slot].sessions[session].take()
     let bytes: [UInt8] = write.command(session: name, sequence: sequence, lowestUnacknowledged: lowest).bytes
     calls.values[index].writer = writer

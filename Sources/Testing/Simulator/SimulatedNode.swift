@@ -71,9 +71,11 @@ final class SimulatedNode {
 
   var log = LogDevice()
   var state = StateDevice()
-  /// If set, applying takes this long for each byte of work, in addition to the time that is drawn.
+  /// If set, applying and reading take this long for each byte of work, in addition to the time that is drawn.
   var timePerWork: Interval?
   var workApplied = 0
+  var workRead = 0
+  var readerIsFree = Moment.zero
   var diskFactor: Int64 = 1
   /// Its disk has little room left.
   var isLow = false

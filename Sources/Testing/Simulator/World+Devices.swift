@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetModel
 import QuartetRaft
 import QuartetReplica
 import QuartetWire
@@ -265,7 +266,14 @@ extension World {
     if case .failed(.storage(let error)) = result, error.isFatal {
       return storageFailed(node, StorageFailure(error, of: "state file"))
     }
-    arrive(node, .readDone(ReadDone(id: job.id, group: job.group, result: result)))
+    let done: ReplicaEvent = .readDone(ReadDone(id: job.id, group: job.group, result: result))
+    guard let time = nodes[node].timePerWork, case .value(.range(let range), _) = result, range.count > 1 else {
+      return arrive(node, done)
+    }
+    // One reader takes the reads of several keys in their order of arrival.
+    nodes[node].workRead += range.work
+    nodes[node].readerIsFree = max(nodes[node].readerIsFree, now) + time * Int64(range.work)
+    queue.schedule(.event(node: node, incarnation: incarnation, done), at: nodes[node].readerIsFree)
   }
 
   private func answer(_ job: ReadJob, of node: Int) -> ReadDone.Result {
@@ -300,5 +308,15 @@ extension World {
     } catch {
       return .failure(error)
     }
+  }
+}
+
+extension RangeResult {
+  /// The work of reading it, in the measure of writes.
+  fileprivate var work: Int {
+    var cost = Evaluation.Cost()
+    cost.keys = count
+    cost.bytes = items.reduce(0) { $0 + $1.key.bytes.count + ($1.value?.bytes.count ?? 0) }
+    return cost.work
   }
 }

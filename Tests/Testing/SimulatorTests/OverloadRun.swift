@@ -19,6 +19,8 @@ final class OverloadRun {
   struct Tally {
     /// The work of the heavy callers' answered writes, as a share of what the slowest node can apply.
     var heavyShare = 0.0
+    /// The same for their answered reads, as a share of what one node can read.
+    var heavyReadShare = 0.0
     var lightAnswers = 0
     var lightFailures: [String] = []
     var lightWait = Interval.zero
@@ -28,11 +30,15 @@ final class OverloadRun {
   static let timePerWork = Interval(nanoseconds: 100)
   private static let keyspace = "england"
   private static let keys = 1_280
+  /// As many as an HTTP port passes on.
+  private static let readsOutMax = 1_024
   private static let filled = KeyRange(prefix: "k/")
 
   let kinds: [Kind]
   let heavyCallers: Int
   let isShared: Bool
+  /// The heavy callers' read, if they also read.
+  let heavyRead: RangeQuery?
   private let slowestFactor: Int64
   private let world: World
   private var random: SplitMix64
@@ -47,6 +53,7 @@ final class OverloadRun {
     heavyCallers = [1, 3, 8][random.below(3)]
     isShared = random.oneIn(2)
     slowestFactor = random.oneIn(3) ? 2 : 1
+    heavyRead = [nil, RangeQuery(range: Self.filled), RangeQuery(range: Self.filled, countOnly: true)][random.below(3)]
     self.random = random
     let places = try [Nation.england, .scotland, .wales].enumerated().map { position, nation in
       SimulatedTopology.Place(
@@ -119,6 +126,26 @@ final class OverloadRun {
       isShared ? 0 : caller, .call(CallID(id), Call(.write(keyspace: Self.keyspace, write), timeout: .seconds(6))))
   }
 
+  private func send(
+    _ query: RangeQuery, by caller: Int, then handle: @escaping (Result<ClientReply, CallFailure>) -> Void
+  ) {
+    let id = world.workload.nextCall()
+    var read = ReadRequest(consistency: .linearizable, query: .range(query))
+    if isShared { read.forwardedFor = "a/service/caller-\(caller)" }
+    handlers[id] = handle
+    let call = Call(.read(keyspace: Self.keyspace, read, node: nil), timeout: .seconds(6))
+    world.tell(isShared ? 0 : caller, .call(CallID(id), call))
+  }
+
+  /// Returns the work of one such read.
+  private func measure(_ query: RangeQuery) -> Int {
+    let before = world.nodes.reduce(0) { $0 + $1.workRead }
+    var isAnswered = false
+    send(query, by: 0) { _ in isAnswered = true }
+    while !isAnswered { world.step() }
+    return world.nodes.reduce(0) { $0 + $1.workRead } - before
+  }
+
   @discardableResult
   private func perform(_ transaction: Transaction) throws -> ClientReply {
     var result: Result<ClientReply, CallFailure>?
@@ -132,7 +159,7 @@ final class OverloadRun {
     while world.now < end { world.step() }
   }
 
-  /// The heavy callers offer `load` times what the leader can apply, whatever becomes of their earlier writes.
+  /// The heavy callers offer `load` times what the leader can apply and read, whatever becomes of their earlier requests.
   func run(load: Int, for length: Interval) throws -> Tally {
     let granted = try perform(Transaction(.grant(timeToLive: .seconds(5))))
     guard case .applied(let bytes, _) = granted.body, case .transaction(let grant) = try CommandResult(bytes: bytes)
@@ -141,10 +168,24 @@ final class OverloadRun {
     let transactions = kinds.map { (body: transaction(of: $0), work: work[$0] ?? 0) }
     var tally = Tally()
     var (offered, answered) = (0, 0)
+    let readWork = heavyRead.map(measure) ?? 0
+    var (readsOffered, readsOut, readsAnswered) = (0, 0, 0)
     let begun = world.now
+    func isDue(after work: Int) -> Bool {
+      Int64(work) * Self.timePerWork.nanoseconds < (world.now - begun).nanoseconds * Int64(load)
+    }
     var nextLight = begun
     while world.now - begun < length {
-      while Int64(offered) * Self.timePerWork.nanoseconds < (world.now - begun).nanoseconds * Int64(load) {
+      while let heavyRead, isDue(after: readsOffered * readWork) {
+        readsOffered += 1
+        guard readsOut < Self.readsOutMax else { continue }
+        readsOut += 1
+        send(heavyRead, by: 1 + random.below(heavyCallers)) { result in
+          readsOut -= 1
+          if case .success = result { readsAnswered += 1 }
+        }
+      }
+      while isDue(after: offered) {
         let next = transactions[random.below(transactions.count)]
         offered += next.work
         send(next.body, by: 1 + random.below(heavyCallers)) { if case .success = $0 { answered += next.work } }
@@ -152,22 +193,24 @@ final class OverloadRun {
       if world.now >= nextLight {
         let sent = world.now
         nextLight = sent + .milliseconds(250)
-        for transaction in [Transaction(success: [Self.put("light")]), Transaction(.renew(lease))] {
-          send(transaction, by: 0) { [unowned self] result in
-            tally.lightWait = max(tally.lightWait, world.now - sent)
-            switch result {
-            case .failure(let failure): tally.lightFailures.append(failure.message)
-            case .success(let reply):
-              tally.lightAnswers += 1
-              guard case .applied(let bytes, _) = reply.body else { return }
-              if (try? CommandResult(bytes: bytes))?.succeeded != true { tally.hasLostLease = true }
-            }
+        let note: (Result<ClientReply, CallFailure>) -> Void = { [unowned self] result in
+          tally.lightWait = max(tally.lightWait, world.now - sent)
+          switch result {
+          case .failure(let failure): tally.lightFailures.append(failure.message)
+          case .success(let reply):
+            tally.lightAnswers += 1
+            guard case .applied(let bytes, _) = reply.body else { return }
+            if (try? CommandResult(bytes: bytes))?.succeeded != true { tally.hasLostLease = true }
           }
         }
+        send(Transaction(success: [Self.put("light")]), by: 0, then: note)
+        send(Transaction(.renew(lease)), by: 0, then: note)
+        send(RangeQuery(range: KeyRange(prefix: "k/100")), by: 0, then: note)
       }
       pass(.milliseconds(5))
     }
     tally.heavyShare = Double(answered) * Self.timePerWork.seconds * Double(slowestFactor) / length.seconds
+    tally.heavyReadShare = Double(readsAnswered * readWork) * Self.timePerWork.seconds / length.seconds
     if let violation = world.violation { Issue.record("\(violation)") }
     return tally
   }

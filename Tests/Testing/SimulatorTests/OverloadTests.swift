@@ -4,7 +4,8 @@ import Testing
 
 @Suite("Admission under overload")
 struct OverloadTests {
-  private static let seeds: [UInt64] = LongRun.isOn ? (0..<30).map { _ in .random(in: 0..<1 << 32) } : [1, 2, 3]
+  private static let seeds: [UInt64] =
+    LongRun.isOn ? (0..<30).map { _ in .random(in: 0..<1 << 32) } : [246_880_835, 1, 3]
 
   @Test("A light caller is served and keeps its lease, and heavy callers still get work done", arguments: seeds)
   func fairness(seed: UInt64) throws {
@@ -12,12 +13,13 @@ struct OverloadTests {
     let load = [3, 10, 50][Int(seed % 3)]
     let tally = try run.run(load: load, for: .seconds(8))
     let context: Comment =
-      "seed \(seed): \(run.heavyCallers) callers of \(run.kinds), shared \(run.isShared), load \(load): \(tally)"
+      "seed \(seed): \(run.heavyCallers) callers of \(run.kinds), reads \(run.heavyRead != nil), shared \(run.isShared), load \(load): \(tally)"
     #expect(tally.lightFailures.isEmpty && !tally.hasLostLease, context)
-    // It sends eight writes a second, and the last of them may still be waiting.
-    #expect(tally.lightAnswers >= 48, context)
+    // It sends twelve requests a second, and the last of them may still be waiting.
+    #expect(tally.lightAnswers >= 72, context)
     #expect(tally.lightWait <= OverloadRun.timePerWork * Int64(6 * Limits.transactionBytesMax), context)
     // No load lets them finish more than the slowest node can apply.
     #expect(tally.heavyShare >= 0.5, context)
+    #expect(run.heavyRead == nil || tally.heavyReadShare >= 0.5, context)
   }
 }

@@ -14,9 +14,12 @@ struct AdmissionQueue: Sendable {
     let isRenewal: Bool
   }
 
+  /// A write from its arrival until it is applied.
   struct Write: Sendable {
     let client: ClientToken
+    /// It is emptied when the write leaves the queue.
     var command: [UInt8]
+    let commandBytes: Int
     let caller: Caller?
     let owner: Owner
     /// From its work if it meets few and small rows, to the upper bound.
@@ -29,7 +32,15 @@ struct AdmissionQueue: Sendable {
     /// What its lane was charged when its turn came. It is 0 if it has not waited.
     var advance: Int = 0
 
-    fileprivate var memory: Int { command.count + UnappliedWork.plainWrite }
+    // ``UnappliedWork`` sets the following when the write is proposed.
+    var index: LogIndex = .zero
+    var proposed: Moment = .zero
+    /// The room that it takes in the log, or its real work once the leader has applied it.
+    var charge: Int = 0
+    /// The unapplied work when it was proposed, including its own.
+    var backlog: Int = 0
+
+    fileprivate var memory: Int { commandBytes + UnappliedWork.plainWrite }
   }
 
   private struct Lane: Sendable {
@@ -85,7 +96,7 @@ struct AdmissionQueue: Sendable {
   /// - Parameter capacity: that of the log. Four times as many bytes may wait here.
   mutating func add(_ write: Write, capacity: Int, at now: Moment) -> Bool {
     let known: Int? = places[write.owner]
-    let own: Int = known.map { lanes[$0].memory } ?? 0
+    let own: Int = if let known { lanes[known].memory } else { 0 }
     guard memory + own + 2 * write.memory <= 4 * capacity else { return false }
     let place: Int = known ?? lanes.count
     if known == nil {
@@ -142,7 +153,8 @@ struct AdmissionQueue: Sendable {
     // A lane that was passed over must not save up more than one turn.
     lanes[place].used = max(lanes[place].used + work, fairShare)
     guard let rank = rank(of: place) else { return }
-    var (low, high): (Int, Int) = (0, turns.count)
+    var low: Int = 0
+    var high: Int = turns.count
     while low < high {
       let middle: Int = (low + high) / 2
       if turns[middle] > (rank, place) { low = middle + 1 } else { high = middle }

@@ -19,8 +19,10 @@ extension Replicas {
     _ slot: Int, _ command: Command, bytes: [UInt8], from client: ClientToken, sender: Caller?, caller: Caller?,
     timeLeft: Interval?, at now: Moment
   ) -> AdmissionQueue.Write {
-    var (least, most): (Int, Int) = (UnappliedWork.plainWrite, UnappliedWork.plainWrite)
-    var (hasWideRead, risk): (Bool, Int) = (false, 0)
+    var least: Int = UnappliedWork.plainWrite
+    var most: Int = least
+    var hasWideRead: Bool = false
+    var risk: Int = 0
     if case .transaction(let transaction) = command.body {
       hasWideRead = transaction.hasWideRead
       most = transaction.workBound
@@ -36,7 +38,7 @@ extension Replicas {
     // The other half of the time is left for the commit and the answer.
     let expires: Moment = now + (timeLeft ?? Self.defaultTimeLeft) / 2
     return AdmissionQueue.Write(
-      client: client, command: bytes, caller: sender,
+      client: client, command: bytes, commandBytes: bytes.count, caller: sender,
       owner: AdmissionQueue.Owner(requester: requester, isRenewal: command.body.renewsLease),
       work: (bytes.count + least)...(bytes.count + most), hasWideRead: hasWideRead, expires: expires, risk: risk)
   }
@@ -67,7 +69,8 @@ extension Replicas {
   mutating func noteProposal(
     _ slot: Int, of write: AdmissionQueue.Write, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
-    let (index, work): (LogIndex, Int) = (nextIndex(slot), groups[slot].admission.charge(for: write))
+    let index: LogIndex = nextIndex(slot)
+    let work: Int = groups[slot].admission.charge(for: write)
     groups[slot].unapplied.truncate(from: index)
     groups[slot].unapplied.add(write, work: work, as: index, at: now)
     if write.risk > 0 { groups[slot].admission.changeCredit(of: write.owner.requester, by: -write.risk, at: now) }
@@ -101,7 +104,8 @@ extension Replicas {
   }
 
   private mutating func forgetLostEntries(_ slot: Int) {
-    let (applied, next): (LogIndex, LogIndex) = (groups[slot].applied, nextIndex(slot))
+    let applied: LogIndex = groups[slot].applied
+    let next: LogIndex = nextIndex(slot)
     groups[slot].unapplied.truncate(from: next)
     groups[slot].completions.expectOnly(after: applied, before: next)
   }
@@ -111,7 +115,7 @@ extension Replicas {
     forgetLostEntries(slot)
     let applied: LogIndex = groups[slot].applied
     // A snapshot passes entries without a report of them.
-    groups[slot].unapplied.applied(through: applied, at: now, realWork: \.work)
+    groups[slot].unapplied.applied(through: applied, since: groups[slot].applyBegan, at: now, realWork: \.charge)
     if groups[slot].unapplied.hasFollowerBacklog {
       let slowest: LogIndex = groups[slot].raft.appliedByFollowers(at: now)
       groups[slot].unapplied.followersApplied(through: slowest, at: now)
@@ -129,13 +133,14 @@ extension Replicas {
   mutating func settleCharges(_ slot: Int, _ report: ApplyReport, at now: Moment, into effects: inout [ReplicaEffect]) {
     var unapplied = UnappliedWork()
     swap(&unapplied, &groups[slot].unapplied)
-    unapplied.applied(through: groups[slot].applied, at: now) { entry in
-      guard let applied = report.result(at: entry.index) else { return entry.work }
-      let (requester, work): (Requester, Int) = (entry.owner.requester, entry.commandBytes + applied.cost.work)
+    unapplied.applied(through: groups[slot].applied, since: groups[slot].applyBegan, at: now) { entry in
+      guard let applied = report.result(at: entry.index) else { return entry.charge }
+      let requester: Requester = entry.owner.requester
+      let work: Int = entry.commandBytes + applied.cost.work
       // A write has taken its room in the log, even if it then did less.
-      groups[slot].admission.settle(entry.owner, advance: entry.expected.advance, work: max(work, entry.expected.work))
-      if entry.expected.risk > 0 {
-        let change: Int = work <= entry.expected.work ? 2 * entry.expected.risk : -AdmissionQueue.creditRange.upperBound
+      groups[slot].admission.settle(entry.owner, advance: entry.advance, work: max(work, entry.work.lowerBound))
+      if entry.risk > 0 {
+        let change: Int = work <= entry.work.lowerBound ? 2 * entry.risk : -AdmissionQueue.creditRange.upperBound
         groups[slot].admission.changeCredit(of: requester, by: change, at: now)
       }
       if !applied.result.succeeded, applied.cost.changes == 0, case .name(let name) = requester {

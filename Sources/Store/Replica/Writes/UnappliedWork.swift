@@ -7,19 +7,6 @@ import QuartetModel
 /// Entries are applied in order, so each write waits for all the work before it in the log. Work is measured as in
 /// ``QuartetModel/Evaluation/Cost/work``.
 struct UnappliedWork: Sendable {
-  struct Entry: Sendable {
-    let index: LogIndex
-    let owner: AdmissionQueue.Owner
-    let commandBytes: Int
-    /// The lower figure, the risk and the advance of its ``AdmissionQueue/Write``.
-    let expected: (work: Int, risk: Int, advance: Int)
-    /// The upper bound on its work, or its real work once the leader has applied it.
-    var work: Int
-    let proposed: Moment
-    /// The unapplied work when it was proposed, including its own.
-    let backlog: Int
-  }
-
   /// The work of a put of a few bytes.
   static let plainWrite: Int = 4 * Evaluation.Cost.lookupWork
   /// A write is costly if it may take this much work.
@@ -31,53 +18,68 @@ struct UnappliedWork: Sendable {
 
   /// The limit on a fast node. A slow one keeps at least an eighth, and a follower may lag by eight times as much.
   var capacity: Int = 0
+  /// The work that the leader finishes in the target time, from proposal to result.
   private var recentThroughput: Int = .max
-  private var entries: [Entry] = []
+  /// The same without the time for the commit.
+  private var applyThroughput: Int = .max
+  private var entries: [AdmissionQueue.Write] = []
   private var total: Int = 0
   /// The costly entries that the leader has applied, and some follower has not.
-  private var followerBacklog: [Entry] = []
+  private var followerBacklog: [AdmissionQueue.Write] = []
 
   var firstIndex: LogIndex? { entries.first?.index }
   var hasFollowerBacklog: Bool { !followerBacklog.isEmpty }
-  var areFollowersBehind: Bool { followerBacklog.reduce(0) { $0 + $1.work } > 8 * capacity }
+  var areFollowersBehind: Bool { followerBacklog.reduce(0) { $0 + $1.charge } > 8 * capacity }
 
   /// A write must leave as much room as it takes, so that a cheaper one still fits.
   func hasRoom(for work: Int) -> Bool {
     // A commit takes about as long for one small entry as for a thousand, so slow disks must not shrink their batches.
-    let isPaced: Bool = work >= Self.costlyWork || entries.count >= Limits.appendEntriesMax
-    let limit: Int = isPaced ? min(max(recentThroughput, capacity / 8), capacity) : capacity
+    let slowsCommit: Bool = work >= Self.costlyWork || entries.count >= Limits.appendEntriesMax
+    let throughput: Int = slowsCommit ? min(recentThroughput, applyThroughput) : applyThroughput
+    let limit: Int = min(max(throughput, capacity / 8), capacity)
     return total + 2 * min(work, limit / 3) <= limit
   }
 
   mutating func add(_ write: AdmissionQueue.Write, work: Int, as index: LogIndex, at now: Moment) {
     total += work
-    entries.append(
-      Entry(
-        index: index, owner: write.owner, commandBytes: write.command.count,
-        expected: (write.work.lowerBound, write.risk, write.advance),
-        work: work, proposed: now, backlog: total))
+    var entry: AdmissionQueue.Write = write
+    entry.command = []
+    entry.index = index
+    entry.proposed = now
+    entry.charge = work
+    entry.backlog = total
+    entries.append(entry)
   }
 
   /// Forgets the entries from `index` on, because Raft has refused or truncated them.
   mutating func truncate(from index: LogIndex) {
-    while let last = entries.last, last.index >= index { total -= entries.removeLast().work }
+    while let last = entries.last, last.index >= index { total -= entries.removeLast().charge }
   }
 
   /// Takes out the entries through `index`. `realWork` is called with each in turn.
-  mutating func applied(through index: LogIndex, at now: Moment, realWork: (Entry) -> Int) {
+  /// - Parameter began: when the leader began to apply them.
+  mutating func applied(
+    through index: LogIndex, since began: Moment, at now: Moment, realWork: (AdmissionQueue.Write) -> Int
+  ) {
     let count: Int = entries.firstIndex { $0.index > index } ?? entries.count
     guard count > 0 else { return }
+    var work: Int = 0
     for place in 0..<count {
-      total -= entries[place].work
-      let isCostly: Bool = entries[place].work >= Self.costlyWork
-      entries[place].work = realWork(entries[place])
+      total -= entries[place].charge
+      let isCostly: Bool = entries[place].charge >= Self.costlyWork
+      entries[place].charge = realWork(entries[place])
+      work += entries[place].charge
       if isCostly { followerBacklog.append(entries[place]) }
     }
-    let took: Interval = max(now - entries[count - 1].proposed, .microseconds(1))
-    let throughput = Int(Int64(entries[count - 1].backlog) * Self.target.nanoseconds / took.nanoseconds)
-    // A quick entry shows only that the leader can do at least this much.
-    recentThroughput = took > Self.target ? throughput : max(recentThroughput, throughput)
+    Self.update(&recentThroughput, with: entries[count - 1].backlog, in: now - entries[count - 1].proposed)
+    Self.update(&applyThroughput, with: work, in: now - began)
     entries.removeFirst(count)
+  }
+
+  private static func update(_ throughput: inout Int, with work: Int, in time: Interval) {
+    let measured = Int(Int64(work) * target.nanoseconds / max(time, .microseconds(1)).nanoseconds)
+    // Quick work shows only that the leader can do at least this much.
+    throughput = time > target ? measured : max(throughput, measured)
   }
 
   mutating func followersApplied(through index: LogIndex, at now: Moment) {

@@ -19,7 +19,11 @@ struct AnsweredWhenKnown: Rule {
     var isAbandoned = false
     /// An entry with its bytes was written while another copy waited too, so its index is not known.
     var isAmbiguous = false
+    /// When the node was first seen at work after this write should have left the admission queue.
+    var seenOverdue: Moment?
   }
+  /// A write waits for half of its timeout at most, and no simulated caller's timeout exceeds 15 s.
+  private static let waitMax: Interval = .seconds(8)
   private var open = ByReplica<[Proposal]>([])
 
   mutating func judge(_ observation: Observation, _ facts: Facts) -> String? {
@@ -27,6 +31,9 @@ struct AnsweredWhenKnown: Rule {
     case .asked(let node, let token, .propose(let keyspace, let command)):
       guard let group = facts.keyspaces[keyspace] else { return nil }
       open[node, group].removeAll { $0.isAbandoned && $0.asked < facts.now }
+      if let asked = swallowed(node, group, at: facts.now) {
+        return "node \(node + 1) neither refused nor wrote what it was asked at \(asked)"
+      }
       // The answer to a transaction over ranges may have to be completed first. The check of liveness covers it.
       if case .transaction(let transaction)? = try? Command.reading(command).0.body, transaction.isWide { return nil }
       open[node, group].append(Proposal(token: token, command: command, asked: facts.now))
@@ -49,6 +56,19 @@ struct AnsweredWhenKnown: Rule {
         }
       }
     default: break
+    }
+    return nil
+  }
+
+  /// Returns when a write was asked for that has waited too long. A node that was paused takes up requests before it looks at
+  /// its queue, so it is given one more second.
+  private mutating func swallowed(_ node: Int, _ group: GroupID, at now: Moment) -> Moment? {
+    for (place, proposal) in open[node, group].enumerated() {
+      guard now - proposal.asked > Self.waitMax else { break }
+      guard proposal.index == nil, !proposal.isAmbiguous else { continue }
+      let seen: Moment = proposal.seenOverdue ?? now
+      if now - seen >= .seconds(1) { return proposal.asked }
+      open[node, group][place].seenOverdue = seen
     }
     return nil
   }

@@ -269,6 +269,16 @@ import QuartetWire
     #expect(gone.see(proposal(1, one), cluster.submitted(0, log), .crashed(node: 0), learned(4)) == nil)
   }
 
+  @Test("a write that is neither refused nor put in the log within its wait breaks answered when known")
+  func swallowed() {
+    var trial = Trial(AnsweredWhenKnown(), cluster)
+    #expect(trial.see(proposal(1, Self.put("a", 1)), refusal(1), proposal(2, Self.put("a", 2))) == nil)
+    trial.wait(8_001)
+    #expect(trial.see(proposal(3, Self.put("a", 3))) == nil)
+    trial.wait(1_000)
+    #expect(trial.see(proposal(4, Self.put("a", 4))) == "answered when known: node 1 neither refused nor wrote what it was asked at 0ms")
+  }
+
   @Test("a write that passes a waiting one must be answered when its entry is applied")
   func passed() {
     let (waiting, passing) = (Self.put("a", 1), Self.put("b", 2))
