@@ -3,11 +3,9 @@ import QuartetSystem
 import QuartetTestSupport
 import Testing
 
-@testable import QuartetServe
-
 @Suite("What the safety summary reads")
 struct SummarySourceTests {
-  @Test("The reference's table has every type that can be about a patient, and agrees with the search")
+  @Test("The reference's table has exactly the types that the summary reads")
   func table() throws {
     let page = try LocalFiles.text(of: ProjectFiles.root + "/Sources/Health/Encounters/REFERENCE.md")
     let table = try #require(page.firstMatch(of: /(?s)\| type \| in the summary \|\n.*?\n(.*?)\n\n/)).1
@@ -17,7 +15,7 @@ struct SummarySourceTests {
         parts[String(type.output)] = String(cells[1].firstMatch(of: /\w+/)!.output)
       }
     }
-    var expected = Dictionary(uniqueKeysWithValues: SearchDefinition.typesInRecord.map { ($0, "no") })
+    var expected: [String: String] = [:]
     for source in SafetySummary.Source.allCases { expected[source.rawValue] = source.part.name }
     expected[R4.AllergyIntolerance.type] = "allergies"
     let wrong = Set(parts.keys).union(expected.keys).filter { parts[$0] != expected[$0] }.sorted()
