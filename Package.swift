@@ -278,7 +278,7 @@ let package = Package(
       [
         "Benchmarking", "Base", "Raft", "Model", "Wire", "JSON", "CQuartetSQLite", "Replica", "Storage", "Network",
         "QuartetClient", "System", "Encounters", "Identifiers", "CQuartetTLS", "QuartetCLI", "Operating", "QuartetTesting",
-        "Serve", "Logging",
+        "Serve", "Logging", "ClientCore",
       ], path: "Benchmarks/Load", optimisedOnlyIfFull),
     // a prescribing service that tests kill
     program(

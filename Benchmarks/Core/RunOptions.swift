@@ -20,6 +20,8 @@ public enum Transport: String, Hashable, Sendable, CaseIterable {
   case http
   /// Through the processes of `quartet serve`.
   case fhir
+  /// The library's protocol, from one thread for each processor.
+  case thin
 }
 
 public enum KillKind: String, Hashable, Sendable, CaseIterable {
@@ -74,7 +76,7 @@ public struct RunOptions: Hashable, Sendable {
   public var surge = 1.0
   /// Of winter-weekend: whether desks race for the heads of queues, and callers for the last slots.
   public var hasHotSpots = false
-  public var standbys = Standbys.first2
+  public var standbys = Standbys.any1
   public var rounds = 3
   /// Of failover: how often the leader is killed, and how often leadership is handed over; nil: as the target allows.
   public var kills = 30
@@ -136,7 +138,7 @@ public struct RunOptions: Hashable, Sendable {
   public func connectionCount(of target: TargetKind) -> Int {
     if let connections { return min(connections, clients) }
     switch target {
-    case .quartet where transport == .fhir: return clients
+    case .quartet where transport == .fhir || transport == .thin: return clients
     case .quartet: return transport == .http ? min(1_000, clients) : max(1, min(4, clients / 250))
     case .etcd: return max(1, min(100, clients / 10))
     case .postgres: return clients

@@ -86,10 +86,11 @@ extension QuartetLoad {
 struct QuartetDriver: PacedLoad {
   var options: RunOptions
   let workload: Workload
-  fileprivate let ranks: Zipf
+  private let ranks: Zipf
   let clients: [QuartetClient]
   /// Over HTTP what carries the load; the client library looks after the cluster then, and reads it at the end.
   private let pool: HTTPPool?
+  private let addresses: [String]
   /// Keys of this run alone: nothing is there when it begins.
   let prefix: String
   let keepsHistory: Bool
@@ -105,7 +106,12 @@ struct QuartetDriver: PacedLoad {
     prefix = BenchKeys.newPrefix(seed: options.seed)
     keepsHistory = options.history != nil
     let connections = options.connectionCount(of: .quartet)
+    addresses = cluster.addresses
     switch options.transport {
+    case .thin:
+      try System.requireOpenFiles(connections * addresses.count)
+      clients = try await cluster.connect(1, options)
+      pool = nil
     case .native, .fhir:
       clients = try await cluster.connect(connections, options)
       pool = nil
@@ -117,7 +123,7 @@ struct QuartetDriver: PacedLoad {
     }
   }
 
-  var connections: Int { pool?.connections ?? clients.count }
+  var connections: Int { options.transport == .thin ? options.clients : pool?.connections ?? clients.count }
 
   func close() {
     pool?.close()
@@ -126,11 +132,17 @@ struct QuartetDriver: PacedLoad {
 
   var keyspaceNames: [String] { Array(QuartetCluster.keyspaces.prefix(options.keyspaces)) }
 
+  func keyspaceName(of client: Int) -> String { QuartetCluster.keyspaces[client % options.keyspaces] }
+
+  func operations(of client: Int) -> OperationStream {
+    OperationStream(workload, keys: options.keys, ranks: ranks, client: client, clients: options.clients, seed: options.seed)
+  }
+
+  func valueSource(of client: Int) -> SplitMix64 { SplitMix64(seed: options.seed, stream: UInt64(500_000_000 + client)) }
+
   func keyspace(of client: Int) -> LoadKeyspace {
-    if let pool {
-      return .http(HTTPKeyspace(pool: pool, name: keyspaceNames[client % keyspaceNames.count], timeout: options.operationTimeout))
-    }
-    let name = keyspaceNames[client % keyspaceNames.count]
+    let name = keyspaceName(of: client)
+    if let pool { return .http(HTTPKeyspace(pool: pool, name: name, timeout: options.operationTimeout)) }
     return .native(clients[client % clients.count].keyspace(name))
   }
 
@@ -211,6 +223,7 @@ struct QuartetDriver: PacedLoad {
   // MARK: Running
 
   func run(_ shards: [Shard], _ window: Recorder.Window, from start: Moment) async throws {
+    if options.transport == .thin { return try await ThinGenerator.run(self, addresses: addresses, into: shards) }
     let gate = Gate()
     var pacer: WorkerThread?
     if let rate = options.rate { pacer = try gate.run(ArrivalSchedule(start: start, rate: rate), while: shards[0].isOpen) }
@@ -261,10 +274,8 @@ struct QuartetLoadClient {
     self.number = number
     self.origin = origin
     keyspace = driver.keyspace(of: number)
-    let options = driver.options
-    stream = OperationStream(
-      driver.workload, keys: options.keys, ranks: driver.ranks, client: number, clients: options.clients, seed: options.seed)
-    random = SplitMix64(seed: options.seed, stream: UInt64(500_000_000 + number))
+    stream = driver.operations(of: number)
+    random = driver.valueSource(of: number)
   }
 
   /// An operation that is over.

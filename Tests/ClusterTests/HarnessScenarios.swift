@@ -49,6 +49,20 @@ extension ClusterScenarios {
       }
     }
 
+    @Test("The thin generator's puts reach the disks of a cluster that it starts") func thinGenerator() async throws {
+      let directory = try TemporaryDirectory()
+      let program = LocalFiles.directory(of: try #require(Lab.binary)) + "/quartet-bench"
+      let line = "run --json --protocol thin --nodes 3 --clients 5 --seconds 1 --warm-up 0 --value-size 50000 --data"
+      let words = [program] + line.split(separator: " ").map(String.init) + [directory.path]
+      let process = try LabProcess(words, output: directory.path + "/out", errors: directory.path + "/err")
+      defer { process.destroy() }
+      #expect(try await process.end() == 0, "\(LabFiles.text(of: directory.path + "/err"))")
+      let report = try JSONValue(parsing: LabFiles.bytes(of: directory.path + "/out"))
+      let puts = try #require(report["all"]?["count"]?.int64)
+      #expect(puts > 0 && report["failed"] == 0 && report["connections"] == 5)
+      #expect(try #require(report["server"]?["disk_bytes"]?.int64) >= puts * 50_000)
+    }
+
     @Test func calls() async throws {
       try await LabCluster.with(Self.threeNodes) { lab in
         let tester = try LoadTester(lab)

@@ -5,7 +5,10 @@ enum BenchOptions {
   /// Options that every command accepts, except `faults`, `capacity`, `clean` and `version`.
   static let shared: [OptionSpec] = [
     .init("--target", "SYSTEM", "The system to start and measure: quartet (default), etcd or postgres."),
-    .init("--protocol", "NAME", "native (the Swift library; default), http (the etcd JSON API) or fhir."),
+    .init(
+      "--protocol", "NAME",
+      "native (the Swift library; default), http (the etcd JSON API), fhir, or thin (the library's protocol from one "
+        + "thread for each processor, for puts only)."),
     .init("--tls", nil, "Start the cluster with mutual TLS. A running cluster uses the setting in its cluster file."),
     .init("--roles", nil, "Like --tls, but the clients authenticate as a service, so their permissions are checked."),
     .init("--encrypt", nil, "Start the cluster with encryption of clinical data."),
@@ -48,7 +51,9 @@ enum BenchOptions {
       "--hot", nil,
       "winter-weekend: add contention. 50 dispatchers claim tasks from the same queue, "
         + "and 200 callers compete for 20 appointment slots."),
-    .init("--standbys", "any-1|first-2", "PostgreSQL: how many standbys must confirm a commit. Default first-2."),
+    .init(
+      "--standbys", "any-1|first-2",
+      "PostgreSQL: how many standbys must confirm a commit. Default any-1, which is a quorum."),
     .init("--rounds", "N", "How many times to repeat the comparison. Default 3."),
     .init("--kills", "N", "How many times to kill the leader. Default 30."),
     .init("--transfers", "N", "How many times to transfer leadership (Quartet only). Default 10."),

@@ -6,6 +6,7 @@ extension RunOptions {
 
   func check(for command: BenchCommand, given: Set<String>) throws(UsageError) {
     if command == .capacity { try checkCapacity(given: given) }
+    if transport == .thin { try checkThinGenerator(for: command) }
     try checkWorkload()
     if command != .clean { try checkCluster(given: given) }
     if command != .report { try checkFault() }
@@ -24,6 +25,15 @@ extension RunOptions {
     let firstStep = rate ?? scale
     if let upTo, upTo < firstStep {
       throw UsageError("--up-to is below the first step: lower \(isWinter ? "--scale" : "--rate") too")
+    }
+  }
+
+  private func checkThinGenerator(for command: BenchCommand) throws(UsageError) {
+    let isPlainLoad: Bool = workload == "put" && rate == nil && history == nil && connections == nil
+    guard command == .run || command == .versus, isPlainLoad, target == .quartet, !usesTLS, !usesRunningCluster else {
+      throw UsageError(
+        "--protocol thin sends puts to a new Quartet cluster, in 'run' and 'versus'. It does not support "
+          + "--workload, --rate, --history, --connections, --target, --tls or --cluster")
     }
   }
 

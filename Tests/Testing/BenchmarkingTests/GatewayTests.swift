@@ -149,7 +149,8 @@ struct GatewayCodingTests {
     for words in [
       ["--protocol", "grpc"], ["--protocol", "http", "--target", "etcd"],
       ["--protocol", "http", "--target", "postgres"],
-      ["--protocol", "http", "--workload", "winter-weekend"],
+      ["--protocol", "http", "--workload", "winter-weekend"], ["--protocol", "thin", "--workload", "get"],
+      ["--protocol", "thin", "--tls"], ["--protocol", "thin", "--rate", "5"], ["--protocol", "thin", "--connections", "2"],
     ] {
       #expect(throws: UsageError.self, "\(words)") { try RunOptions(words) }
     }
