@@ -13,9 +13,14 @@ struct Page {
   }
 
   static func all(under path: String) throws -> [Page] {
+    try paths(under: path).filter { $0.hasSuffix(".md") }.map(Page.init)
+  }
+
+  /// Returns the path itself, and those of all files and folders in it.
+  static func paths(under path: String) throws -> [String] {
     let whole = "\(ProjectFiles.root)/\(path)"
-    guard LocalFiles.isDirectory(whole) else { return path.hasSuffix(".md") ? [try Page(path)] : [] }
-    return try LocalFiles.names(in: whole).flatMap { try all(under: "\(path)/\($0)") }
+    guard LocalFiles.isDirectory(whole) else { return [path] }
+    return try [path] + LocalFiles.names(in: whole).flatMap { try paths(under: "\(path)/\($0)") }
   }
 
   /// The lines outside code blocks.

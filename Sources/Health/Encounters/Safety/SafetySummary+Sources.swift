@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetJSON
 
 extension SafetySummary {
-  /// The resource types that the summary reads besides allergies. It reads no other, as REFERENCE.md says type by type.
+  /// The resource types that the summary reads besides allergies. It reads no other.
   package enum Source: String, CaseIterable, Sendable {
     case flags = "Flag"
     case calls = "Encounter"
