@@ -26,16 +26,19 @@ class Monitoring(unittest.TestCase):
     def setUp(self):
         self.home = Path(self.enterContext(tempfile.TemporaryDirectory()))
         base = free_base_port()
-        self.start(QUARTET, "dev", "--base-port", str(base), "--encounters", "0", "--calls", "60")
+        options = ["--tls", "--backup", "backups", "--encounters", "0", "--calls", "60"]
+        self.start(QUARTET, "dev", "--base-port", str(base), *options)
         self.servers = [f"127.0.0.1:{base + 10 * number + 3}" for number in range(5)]
         eventually("the servers are ready", lambda: all(get(f"http://{one}/readyz") for one in self.servers))
         nodes = json.loads(self.quartet("cluster", "status", "--json"))["nodes"]
         targets = [{"targets": [n["http"]], "labels": {"node": n["name"], "supplier": n["supplier"]}} for n in nodes]
+        own = next(self.home.glob("*/tls/administrators/developer"))
+        tls = {"ca_file": f"{own}/root.pem", "cert_file": f"{own}/person.pem", "key_file": f"{own}/person.key"}
         configuration = {
             "global": {"scrape_interval": "2s", "evaluation_interval": "2s"},
             "rule_files": [str(CLUSTER / "alerts.yml")],
             "scrape_configs": [
-                {"job_name": "quartet", "static_configs": targets},
+                {"job_name": "quartet", "scheme": "https", "tls_config": tls, "static_configs": targets},
                 {"job_name": "quartet-serve", "static_configs": [{"targets": self.servers}]},
             ],
         }
@@ -81,7 +84,10 @@ class Monitoring(unittest.TestCase):
         for panel in dashboard["panels"]:
             for target in panel["targets"]:
                 expression = re.sub(r"\$(\w+)", lambda match: variables[match[1]], target["expr"])
-                eventually(panel["title"], lambda: has_numbers(expression))
+                # A graph that hides its zeros is empty while nothing fails.
+                eventually(panel["title"], lambda: has_numbers(expression.removesuffix(" > 0")))
+                if panel["title"].startswith("FHIR"):
+                    self.assertLess(len(self.query(expression)), 20, panel["title"])
 
     def test_alerts_name_a_lost_supplier_and_turn_critical_when_dispatch_stops(self):
         self.quartet("dev", "kill", "--supplier", "A")
