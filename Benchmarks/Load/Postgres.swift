@@ -4,7 +4,7 @@ import Glibc
 import QuartetNetwork
 import QuartetSystem
 
-/// PostgreSQL 15 with two synchronous standbys, driven by its own pgbench with prepared statements.
+/// PostgreSQL 15 with two standbys, driven by its own pgbench with prepared statements.
 struct PostgresCluster {
   let pids: [Int32]
   let port: Int
@@ -72,10 +72,11 @@ struct PostgresCluster {
       case .zipfian: "1 + permute(random_zipfian(1, \(keys), 1.001) - 1, \(keys))"
       case .latest: "\(keys) + 1 - random_zipfian(1, \(keys), 1.001)"
       }
-    let choose = "\\set key \(key)\n"
+    // Each value ends differently, as Quartet's do. PostgreSQL leaves the unchanged end of a row out of its log.
+    let choose = "\\set key \(key)\n\\set ending random(1000000000, 9999999999)\n"
     let get = "select value, version from kv where key = :key;\n"
     let upsert = """
-      insert into kv (key, value) values (:key, :value) \
+      insert into kv (key, value) values (:key, :value || :ending) \
       on conflict (key) do update set value = excluded.value, version = kv.version + 1
       """
     switch kind {
@@ -87,9 +88,9 @@ struct PostgresCluster {
         + "select (select value from seen), (select version from done);\n"
     case .swap:
       return choose + "select version from kv where key = :key \\gset\n"
-        + "update kv set value = :value, version = version + 1 where key = :key and version = :version;\n"
+        + "update kv set value = :value || :ending, version = version + 1 where key = :key and version = :version;\n"
     case .readModifyWrite: return choose + get + upsert + ";\n"
-    case .insert: return "insert into kv (key, value) values (nextval('inserted'), :value);\n"
+    case .insert: return choose + "insert into kv (key, value) values (nextval('inserted'), :value || :ending);\n"
     default: return choose + upsert + ";\n"
     }
   }
@@ -113,7 +114,7 @@ extension Run {
     var words = [
       "pgbench", "-n", "-h", "127.0.0.1", "-p", "\(port)", "-M", "prepared", "-c", "\(options.clients)",
       "-j", "\(min(options.clients, Meter.cores))", "-T", "\(options.warmUp + options.seconds + 1)", "-P", "1",
-      "-l", "--log-prefix=\(cluster.directory)/transactions", "-D", "value=\(PostgresCluster.value(options.valueSize))",
+      "-l", "--log-prefix=\(cluster.directory)/transactions", "-D", "value=\(PostgresCluster.value(options.valueSize - 10))",
       "--random-seed=\(options.seed)",
     ]
     for share in workload.mix {
