@@ -9,6 +9,7 @@ from tables import number
 # These two colours are safe for colour-blind readers (Okabe and Ito 2008).
 BLUE: str = "#0072B2"
 ORANGE: str = "#D55E00"
+GREY: str = "#555555"
 
 
 def text(x: float, y: float, content: str, anchor: str = "start", colour: str = "black") -> str:
@@ -25,9 +26,9 @@ def svg(title: str, height: int, parts: list[str]) -> str:
     return "\n".join([*head, *parts, "</svg>\n"])
 
 
-def ratio_chart(rows: list[tuple[str, Figures]]) -> str:
+def ratio_chart(rows: list[tuple[str, Figures]], notes: list[str]) -> str:
     """The axis is logarithmic, so that half as fast and twice as fast have bars of the same length."""
-    left, right, top, step = 370, 860, 62, 28
+    left, right, top, step = 410, 860, 62, 28
     bottom = top + step * len(rows)
     lowest = -ceil(max(1, *(-log2(figures["ratio min"]) for _, figures in rows)))
     highest = ceil(max(1, *(log2(figures["ratio max"]) for _, figures in rows)))
@@ -49,11 +50,12 @@ def ratio_chart(rows: list[tuple[str, Figures]]) -> str:
             text(x(max(1, figures["ratio max"])) + 6, y + 4, number(ratio)),
         ]
     parts.append(text(right, bottom + 38, "Bars are medians. Lines span the runs.", "end"))
-    return svg("Throughput of Quartet, as a multiple of the other store's", bottom + 48, parts)
+    parts += [text(10, bottom + 38 + 18 * place, note, colour=GREY) for place, note in enumerate(notes, start=1)]
+    return svg("Throughput of Quartet, as a multiple of the other store's", bottom + 48 + 18 * len(notes), parts)
 
 
 def failure_chart(figures: Figures) -> str:
-    left, right, top, bottom = 70, 875, 45, 290
+    left, right, top, bottom = 70, 875, 85, 330
     series = {
         system: [(float(name.split()[-1]), count) for name, count in figures.items() if name.startswith(f"{key} at ")]
         for system, key in [("Quartet", "quartet"), ("etcd", "etcd")]
@@ -79,4 +81,7 @@ def failure_chart(figures: Figures) -> str:
         line = " ".join(f"{x(second):.0f},{y(count):.0f}" for second, count in points)
         parts.append(f'<polyline fill="none" stroke="{colour}" stroke-width="2" points="{line}"/>')
         parts.append(text(left + 80 * place, bottom + 38, system, "start", colour))
+        pause, height = figures[f"{system.lower()} pause"], top - 36 + 20 * place
+        parts.append(f'<path d="M{x(0):.0f} {height}H{x(pause):.0f}" stroke="{colour}" stroke-width="12"/>')
+        parts.append(text(x(pause) + 6, height + 4, f"{system} pauses for {pause:.2f} s", "start", colour))
     return svg("Acknowledged writes in each tenth of a second", bottom + 48, parts)

@@ -34,7 +34,10 @@ def ratios(report: Report, field: str, name: str) -> Figures:
 def versus(programs: Programs, command: str) -> Figures:
     report = programs.bench(command)
     cpu = report["ratio"]["server_cpu_per_op"]["median"]
-    return {"per second": report["ours"]["throughput"], "cpu": cpu} | ratios(report, "throughput", "ratio")
+    figures = {"per second": report["ours"]["throughput"], "cpu": cpu} | ratios(report, "throughput", "ratio")
+    for side in ["ours", "theirs"]:
+        figures[f"generator us {side}"] = median(run["client_cpu_us_per_op"] for run in report[side]["runs"])
+    return figures
 
 
 def supplier_failure(programs: Programs, command: str) -> Figures:
@@ -44,6 +47,7 @@ def supplier_failure(programs: Programs, command: str) -> Figures:
         runs = sorted((report[side]["runs"][0] for report in reports), key=lambda run: run["longest_gap_ms"])
         pauses = [run["longest_gap_ms"] / 1e3 for run in runs]
         figures |= {f"{system} pause min": min(pauses), f"{system} pause max": max(pauses)}
+        figures[f"{system} pause"] = pauses[RUNS // 2]
         figures[f"{system} failed"] = runs[RUNS // 2]["failed"]
         figures |= {f"{system} at {at:.1f}": count for at, count in runs[RUNS // 2]["fault"]["successes_by_tenth"]}
     return figures
@@ -198,6 +202,12 @@ COSTLY: dict[str, str] = {
     "elections": "changes of leader",
     "failed": "failed",
 }
+ADMISSION: dict[str, str] = {
+    "wait ms": ".*longest wait",
+    "failed": ".*failures",
+    "library %": ".*by library: heavy",
+    "HTTP %": ".*by HTTP: heavy",
+}
 ARCHIVE: dict[str, str] = {
     "per second": "calls archived",
     "memory MB": "peak memory",
@@ -220,6 +230,8 @@ WATCHERS: dict[str, str] = {
     "kill ms": "from the kill",
 }
 ETCD: str = "versus etcd --tls --workload"
+# PostgreSQL begins a checkpoint after five minutes at the latest, and Quartet has compacted its log by then.
+LONG: str = "--seconds 310 --rounds 2"
 CALLS: str = "--workload calls --encrypt"
 
 # The figures that the README shows come first, and the slowest measurements last.
@@ -231,8 +243,9 @@ MEASUREMENTS: dict[str, Measurement] = {
     "etcd-get": Measurement(f"{ETCD} get --clients 256 --connections 64", versus),
     "etcd-get-shared": Measurement(f"{ETCD} get --clients 256 --connections 1", versus),
     "etcd-range": Measurement(f"{ETCD} range --clients 16 --connections 16", versus),
-    "postgres-put": Measurement("versus postgres --clients 64 --connections 64", versus),
-    "postgres-put-single": Measurement("versus postgres --clients 1 --connections 1", versus),
+    "postgres-put-thin": Measurement(f"versus postgres --clients 64 --protocol thin {LONG}", versus),
+    "postgres-put": Measurement(f"versus postgres --clients 64 --connections 64 {LONG}", versus),
+    "postgres-put-single": Measurement(f"versus postgres --clients 1 --connections 1 {LONG}", versus),
     "supplier-failure": Measurement(
         "versus etcd --tls --kill supplier --rate 300 --clients 3000 --connections 64 --rounds 1 --seconds 8 "
         "--fault-at 2",
@@ -254,6 +267,7 @@ MEASUREMENTS: dict[str, Measurement] = {
     "call-size": Measurement("run --workload calls --seconds 20", call_size),
     "distances": Measurement("Benchmarks/distances", distances),
     "costly-requests": strain("costly-requests --nodes 3 --keys 2000000 --value-size 64 --seconds 8", COSTLY),
+    "admission": strain("admission --nodes 3 --seconds 20", ADMISSION),
     "archive-small": strain(f"archive {CALLS} --seconds 20 --keys 3000", ARCHIVE),
     "archive-growth": strain(
         f"archive-growth {CALLS} --nodes 3 --keys 200 --rounds 20",

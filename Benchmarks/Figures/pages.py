@@ -10,6 +10,8 @@ from tables import Source, goal, number, with_range
 
 Rows = Iterator[list[str]]
 
+ETCD_VERSION: str = "etcd 3.4.23"
+POSTGRES_VERSION: str = "PostgreSQL 15"
 # Each comparison has its measurement, its load, and the goals for the ratios of throughput and CPU.
 ETCD: list[tuple[str, str, float | None, float | None]] = [
     ("etcd-put", "puts, 256 clients on 64 connections", 3.3, 0.32),
@@ -20,7 +22,8 @@ ETCD: list[tuple[str, str, float | None, float | None]] = [
     ("etcd-range", "ranges of 100 keys, 16 clients", 2, None),
 ]
 POSTGRES: list[tuple[str, str, float | None, float | None]] = [
-    ("postgres-put", "puts, 64 clients on 64 connections", 1.2, None),
+    ("postgres-put-thin", "puts, 64 clients of the thin generator", 1.2, None),
+    ("postgres-put", "puts, 64 instances of the library", 1.2, None),
     ("postgres-put-single", "puts, one client", None, None),
 ]
 SYSTEMS: dict[str, str] = {
@@ -96,6 +99,18 @@ def versus(source: Source, comparisons: list[tuple[str, str, float | None, float
     return source.table(["load", "a second", "throughput ratio", "goal", "CPU ratio", "goal"], rows())
 
 
+def generators(source: Source) -> Rows:
+    for name, load, _, _ in POSTGRES:
+        yield [load, *(amount(source[name][f"generator us {side}"], "µs") for side in ["ours", "theirs"])]
+
+
+def admission(source: Source) -> Rows:
+    yield at_most("longest wait of the light caller", source["admission"]["wait ms"], "ms", 2_000)
+    yield at_most("failed requests of the light caller", source["admission"]["failed"], "count", 0)
+    for way in ["library", "HTTP"]:
+        yield at_most(f"throughput that the heavy caller loses, by {way}", source["admission"][f"{way} %"], "%", 50)
+
+
 def supplier_failure(source: Source) -> Rows:
     for system, key in [("Quartet", "quartet"), ("etcd", "etcd")]:
         figures = source["supplier-failure"]
@@ -143,8 +158,8 @@ def extra_load(source: Source) -> Rows:
     yield at_most("p99 from a put to one watcher", source["watchers"]["one ms"], "ms", 50)
     yield at_most("p99 from a put to 1,000 watchers of its key", source["watchers"]["many ms"], "ms", 50)
     yield at_most("from killing the leader to the next watch event", source["watchers"]["kill ms"], "ms", 1_500)
-    yield at_most("p99 ratio of four services while a fifth exceeds its quotas", source["stolen-key"]["p99"], "", 2)
-    yield at_most("failed operations of those four services", source["stolen-key"]["failures"], "count", 0)
+    yield at_most("p99 ratio of four applications while a fifth exceeds its quotas", source["stolen-key"]["p99"], "", 2)
+    yield at_most("failed operations of those four applications", source["stolen-key"]["failures"], "count", 0)
     yield at_most("p99 ratio of puts with backups", source["backup"]["p99"], "", 1.5)
 
 
@@ -263,16 +278,21 @@ def local_quorum(source: Source) -> Rows:
 
 
 def readme_throughput(source: Source) -> str:
-    etcd, postgres = source["etcd-put"]["ratio"], source["postgres-put"]["ratio"]
-    return (
-        f"With 64 connections, Quartet has {number(etcd)} times the put throughput of etcd 3.4.23, and "
-        f"{number(postgres)} times that of PostgreSQL 15.\nMeasured with {source.take_origins(always=True)}."
-    )
+    def rows() -> Rows:
+        for peer, comparisons in [(ETCD_VERSION, [ETCD[0], ETCD[3]]), (POSTGRES_VERSION, POSTGRES)]:
+            for name, load, _, _ in comparisons:
+                ratio = source[name]["ratio"]
+                verdict = "faster" if ratio > 1.1 else "slower" if ratio < 0.9 else "level"
+                yield [peer, load, f"{verdict}: {number(ratio)} times the throughput"]
+
+    return source.table(["against", "load", "Quartet is"], rows(), names_usual_build=True)
 
 
 GOALS: list[str] = ["measure", "result", "goal"]
 TABLES: dict[str, tuple[list[str], Callable[[Source], Rows]]] = {
     "supplier-failure": (["system", "pause", "failed writes in the run of the chart"], supplier_failure),
+    "generators": (["load", "Quartet's generator", "pgbench"], generators),
+    "admission": (GOALS, admission),
     "urgent-care": (GOALS, urgent_care),
     "calls": (GOALS, calls),
     "failover": (["longest pause of writes", "result", "goal"], failover),
@@ -317,6 +337,10 @@ def generated_files(results: dict[str, Result]) -> dict[Path, str]:
         raise LookupError(f"no page has a place for these figures: {', '.join(sorted(unused))}")
     comparisons = [("etcd", row) for row in ETCD] + [("PostgreSQL", row) for row in POSTGRES]
     bars = [(f"{peer}: {load}", results[name].figures) for peer, (name, load, _, _) in comparisons]
-    files[PROJECT / "Benchmarks/ratios.svg"] = ratio_chart(bars)
+    notes = [
+        f"{peer} against {' and '.join(dict.fromkeys(str(results[row[0]].origin) for row in rows))}."
+        for peer, rows in [(ETCD_VERSION, ETCD), (POSTGRES_VERSION, POSTGRES)]
+    ]
+    files[PROJECT / "Benchmarks/ratios.svg"] = ratio_chart(bars, notes)
     files[PROJECT / "Benchmarks/supplier-failure.svg"] = failure_chart(results["supplier-failure"].figures)
     return files
