@@ -4,8 +4,9 @@ import Testing
 
 @Suite("Admission under overload")
 struct OverloadTests {
-  private static let seeds: [UInt64] =
-    LongRun.isOn ? (0..<30).map { _ in .random(in: 0..<1 << 32) } : [246_880_835, 1, 3]
+  /// The last three cover ranged writes beside a flood of reads, cheap writes among costly ones, and a first burst.
+  private static let keptSeeds: [UInt64] = [246_880_835, 1, 2_436_982_383, 854_946_728, 2_958_377_891]
+  private static let seeds: [UInt64] = LongRun.isOn ? (0..<30).map { _ in .random(in: 0..<1 << 32) } : keptSeeds
 
   @Test("A light caller is served and keeps its lease, and heavy callers still get work done", arguments: seeds)
   func fairness(seed: UInt64) throws {

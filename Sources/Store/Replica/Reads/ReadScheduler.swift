@@ -32,7 +32,10 @@ struct ReadScheduler: Sendable {
   var isIdle: Bool { queues.isEmpty }
 
   mutating func add(_ job: ReadJob, for requester: Requester, at now: Moment) {
-    queues[requester, default: Queue()].new.append(Read(job: job, requester: requester, begun: now, waitingSince: now))
+    let read = Read(job: job, requester: requester, begun: now, waitingSince: now)
+    // A completion continues an applied transaction. Behind a flood of new reads, it would hold up its caller's writes.
+    if case .completion = job.work { return pause(read, at: now) }
+    queues[requester, default: Queue()].new.append(read)
   }
 
   /// Queues the next slice of a read that ``endSlice(of:)`` has returned.

@@ -74,7 +74,7 @@ struct AdmissionQueue: Sendable {
   /// Returns the room that a write takes in the log.
   ///
   /// Most writes cost a thousandth of their upper bound, which would let only a few into the log. So a caller has credit for
-  /// the lower figure. Like TCP's slow start, it doubles while that figure proves right, and ends when it does not.
+  /// the lower figure. As in TCP's slow start, it grows by one whenever that figure proves right, and ends when it does not.
   func charge(for write: Write) -> Int {
     write.risk == 0 || write.risk <= credit(of: write.owner.requester) ? write.work.lowerBound : write.work.upperBound
   }
