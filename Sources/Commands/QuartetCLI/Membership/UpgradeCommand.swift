@@ -10,9 +10,9 @@ enum UpgradeCommand {
     "upgrade", "Show each node's version, or finish a rolling upgrade",
     discussion: """
       Until the cluster's feature level is raised, nodes write only what the previous version can read. --finish \
-      raises it to the highest level that every node supports. After that no node can be downgraded. It is refused \
-      (exit code 2) while a node does not answer or still has to be upgraded. The column MAY STOP NOW says, for each \
-      node, whether writes would continue if you stopped it.
+      raises it to the highest level that every node supports. If the level rises, no node can be downgraded any more. \
+      --finish is refused (exit code 2) while a node does not answer or still has to be upgraded. The column MAY STOP \
+      NOW says, for each node, whether writes would continue if you stopped it.
       """,
     options: [
       OptionSpec("--finish", nil, "Raise the feature level."), CommandTree.timeoutOption, CommandTree.clusterOption,
