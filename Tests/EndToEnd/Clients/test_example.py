@@ -171,6 +171,16 @@ class Example(ClusterTest):
         self.run_case(self.servers[0])
         self.assert_applied_once(task_versions=5)
 
+    def test_only_a_corrupt_row_ends_the_retries_after_a_500(self):
+        codes = ["wrong-index-keys", "damaged"]
+
+        def relay(path, forward):
+            details = {"text": "", "coding": [{"system": "https://quartet.example/CodeSystem/error", "code": codes.pop(0)}]}
+            return 500, json.dumps({"issue": [{"details": details}]}).encode()
+
+        done = self.run_case(self.proxy(self.servers[0], relay), status=1)
+        self.assertIn("500 damaged", done.stderr)
+
     def test_retry_after_and_a_refusal_over_mutual_tls(self):
         pem = f"{self.directory}/web.pem"
         request = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=test -addext subjectAltName=IP:127.0.0.1"

@@ -15,7 +15,8 @@ extension OpenAPI {
     |---|---|
     | no connection, a TLS failure, a lost response, or no response in 15 s | Resend to the next server. |
     | 429, 503 | Resend to the next server. Wait for `Retry-After` before you ask the same one again. |
-    | 408, 500, or a proxy's 502 or 504 | Resend to the next server. Report it if it persists. |
+    | 500 with the error `damaged` | Do not resend it until the operator has repaired the row. |
+    | 408, any other 500, or a proxy's 502 or 504 | Resend to the next server. Report it if it persists. |
     | any other 4xx | Do not resend it unchanged. Act on the error code. |
 
     If you give up, the write may still have been applied. Resend it later with the same id. A batch returns 200 even \

@@ -123,8 +123,9 @@ class Client:
             else:
                 if status < 300:
                     return json.loads(answer)
-                if status < 500 and status not in (408, 429):
-                    raise Refused(status, answer)
+                refused = Refused(status, answer)
+                if refused.code == "damaged" or (status < 500 and status not in (408, 429)):
+                    raise refused
                 failure = f"status {status}"
                 if retry_after.isdecimal():
                     pause = int(retry_after)
