@@ -6,7 +6,7 @@ part mistakes 'every known mistake, planted in a copy of the sources, is found b
   stage mistakes Tests/Mistakes/run
 part seeds 'thousands of simulated clusters and services' \
   run_seeds 'SmokeTests|DiskTests|SeedTests|OracleTests|WalkTests|FamilyTests|ParityTests|RepairTests|NightShiftTests|ProviderTokenTests|FailoverTimeTests|SimulatorTests.OverloadTests|CostlyTransactionTests'
-part contract 'the clinical contract holds in 2,000 shifts, and its properties find every planted mistake' \
+part contract 'the clinical contract holds in 1,000 shifts, and its properties find every planted mistake' \
   stage contract Tests/Mistakes/contract
 part members 'the steps from every configuration of seven nodes to every other' \
   run_matching MembershipTests

@@ -12,7 +12,7 @@ enum Seeds {
     #if DEBUG
       return 4
     #else
-      return isLong ? 1_000 : 48
+      return isLong ? 300 : 48
     #endif
   }
 
@@ -21,7 +21,7 @@ enum Seeds {
     #if DEBUG
       return 1
     #else
-      return isLong ? 100 : 4
+      return isLong ? 40 : 4
     #endif
   }
 

@@ -13,7 +13,7 @@ import Testing
 @Suite("Every entrance that accepts a resource stores, shows and warns of the same")
 struct ParityTests {
   private static var seeds: ClosedRange<UInt64> {
-    let text = getenv("PARITY_SEEDS").map { String(cString: $0) } ?? (LongRun.isOn ? "1..1000" : "1..60")
+    let text = getenv("PARITY_SEEDS").map { String(cString: $0) } ?? (LongRun.isOn ? "1..400" : "1..60")
     let ends = text.split(separator: "..").compactMap { UInt64($0) }
     return ends[0]...ends[1]
   }

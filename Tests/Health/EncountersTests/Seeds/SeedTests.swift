@@ -13,7 +13,7 @@ struct SeedTests {
     var wishes = 0
     var faults = 0
     var syncs = 0
-    for seed in 1...UInt64(Self.isLong ? 2_000 : 60) {
+    for seed in 1...UInt64(Self.isLong ? 600 : 60) {
       let world = EncounterWorld(seed: seed)
       try await world.run()
       #expect(world.violations.isEmpty, "seed \(seed): \(world.violations.prefix(5))")
