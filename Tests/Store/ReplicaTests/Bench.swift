@@ -24,7 +24,7 @@ final class Bench {
   private var logDone: [UInt64] = []
 
   private(set) var frames: [(node: NodeID, frame: PeerFrame)] = []
-  private(set) var replies: [ClientReply] = []
+  var replies: [ClientReply] = []
   private(set) var logged: [LogOperation] = []
   private(set) var notes: [ReplicaNote] = []
   var probes: [ClientProbe] = []

@@ -40,7 +40,15 @@ struct AdmissionQueue: Sendable {
     /// The unapplied work when it was proposed, including its own.
     var backlog: Int = 0
 
+    fileprivate var account: Account { Account(requester: owner.requester, risk: risk) }
     fileprivate var memory: Int { commandBytes + UnappliedWork.plainWrite }
+  }
+
+  /// A caller has separate credit for writes with ranges. Otherwise one cheap range would pay for dozens of writes that
+  /// read large values.
+  fileprivate struct Account: Hashable, Sendable {
+    let requester: Requester
+    let risk: Int
   }
 
   private struct Lane: Sendable {
@@ -65,7 +73,7 @@ struct AdmissionQueue: Sendable {
   /// The real work of the costliest recent write.
   private var peak: Int = 0
   /// For how many more writes each caller is trusted to meet few and small rows, and when that last changed.
-  private var credits: [Requester: (count: Int, at: Moment)] = [:]
+  private var credits: [Account: (count: Int, at: Moment)] = [:]
   /// The credit of a new caller, and the most that a caller can have.
   static let creditRange: ClosedRange<Int> = 1...256
 
@@ -74,21 +82,21 @@ struct AdmissionQueue: Sendable {
   /// Returns the room that a write takes in the log.
   ///
   /// Most writes cost a thousandth of their upper bound, which would let only a few into the log. So a caller has credit for
-  /// the lower figure. As in TCP's slow start, it grows by one whenever that figure proves right, and ends when it does not.
+  /// the lower figure. Like TCP's slow start, it doubles while that figure proves right, and ends when it does not.
   func charge(for write: Write) -> Int {
-    write.risk == 0 || write.risk <= credit(of: write.owner.requester) ? write.work.lowerBound : write.work.upperBound
+    write.risk == 0 || write.risk <= credit(for: write) ? write.work.lowerBound : write.work.upperBound
   }
 
-  private func credit(of requester: Requester) -> Int { credits[requester]?.count ?? Self.creditRange.lowerBound }
+  private func credit(for write: Write) -> Int { credits[write.account]?.count ?? Self.creditRange.lowerBound }
 
-  mutating func changeCredit(of requester: Requester, by change: Int, at now: Moment) {
-    credits[requester] = (min(max(credit(of: requester) + change, 0), Self.creditRange.upperBound), now)
+  mutating func changeCredit(for write: Write, by change: Int, at now: Moment) {
+    credits[write.account] = (min(max(credit(for: write) + change, 0), Self.creditRange.upperBound), now)
   }
 
   /// Returns the work that a write is expected to take. While its caller has any credit, that is no more than other writes
   /// have lately taken, because among cheap writes its upper bound would put it last for seconds.
   private func estimate(for write: Write) -> Int {
-    guard write.risk > 0, credit(of: write.owner.requester) > 0 else { return write.work.upperBound }
+    guard write.risk > 0, credit(for: write) > 0 else { return write.work.upperBound }
     return min(max(peak, write.work.lowerBound), charge(for: write))
   }
 

@@ -73,9 +73,7 @@ extension Replicas {
     let work: Int = groups[slot].admission.charge(for: write)
     groups[slot].unapplied.truncate(from: index)
     groups[slot].unapplied.add(write, work: work, as: index, at: now)
-    if work < write.work.upperBound {
-      groups[slot].admission.changeCredit(of: write.owner.requester, by: -write.risk, at: now)
-    }
+    if write.risk > 0 { groups[slot].admission.changeCredit(for: write, by: -write.risk, at: now) }
     guard write.hasWideRead else { return }
     groups[slot].completions.expect(at: index, for: write.owner.requester)
     keepHistory(slot, into: &effects)
@@ -142,10 +140,8 @@ extension Replicas {
       // A write has taken its room in the log, even if it then did less.
       groups[slot].admission.settle(entry.owner, advance: entry.advance, work: max(work, entry.work.lowerBound))
       if entry.risk > 0 {
-        // Every write earns the same. Otherwise one cheap range would pay for dozens of writes that read large values.
-        let spent: Int = entry.charge < entry.work.upperBound ? entry.risk : 0
-        let change: Int = work <= entry.work.lowerBound ? spent + 1 : -AdmissionQueue.creditRange.upperBound
-        groups[slot].admission.changeCredit(of: requester, by: change, at: now)
+        let change: Int = work <= entry.work.lowerBound ? 2 * entry.risk : -AdmissionQueue.creditRange.upperBound
+        groups[slot].admission.changeCredit(for: entry, by: change, at: now)
       }
       if !applied.result.succeeded, applied.cost.changes == 0, case .name(let name) = requester {
         groups[slot].spending[name]?.refundFailedWrite(at: entry.index, now: now)

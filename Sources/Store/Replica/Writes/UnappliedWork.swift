@@ -20,8 +20,7 @@ struct UnappliedWork: Sendable {
   var capacity: Int = 0
   /// The work that the leader finishes in the target time, from proposal to result.
   private var recentThroughput: Int = .max
-  /// The work that the leader has applied in the last target time that it spent applying. It begins at 0, so that the
-  /// first burst cannot fill the log of a slow leader.
+  /// The same without the time for the commit. It begins at 0, so that a first burst cannot fill a slow leader's log.
   private var applyThroughput: Int = 0
   private var entries: [AdmissionQueue.Write] = []
   private var total: Int = 0
@@ -72,20 +71,18 @@ struct UnappliedWork: Sendable {
       work += entries[place].charge
       if isCostly { followerBacklog.append(entries[place]) }
     }
-    let wait: Interval = now - entries[count - 1].proposed
-    let finished: Int = Self.scale(entries[count - 1].backlog, by: Self.target, over: max(wait, .microseconds(1)))
-    // Quick work shows only that the leader can do at least this much.
-    recentThroughput = wait > Self.target ? finished : max(recentThroughput, finished)
-    let time: Interval = now - began
-    applyThroughput =
-      time > Self.target
-      ? Self.scale(work, by: Self.target, over: time)
-      : min(work + Self.scale(applyThroughput, by: Self.target - time, over: Self.target), capacity)
+    Self.update(&recentThroughput, with: entries[count - 1].backlog, in: now - entries[count - 1].proposed)
+    // A large batch shows the leader's real speed, even if it ends within the target time.
+    if work >= capacity / 8 { applyThroughput = 0 }
+    Self.update(&applyThroughput, with: work, in: now - began)
     entries.removeFirst(count)
   }
 
-  private static func scale(_ work: Int, by time: Interval, over whole: Interval) -> Int {
-    Int(Int64(work) * time.nanoseconds / whole.nanoseconds)
+  private static func update(_ throughput: inout Int, with work: Int, in time: Interval) {
+    // The least time keeps a single cheap entry from counting as proof of any speed.
+    let measured = Int(Int64(work) * target.nanoseconds / max(time, .microseconds(100)).nanoseconds)
+    // Quick work shows only that the leader can do at least this much.
+    throughput = time > target ? measured : max(throughput, measured)
   }
 
   mutating func followersApplied(through index: LogIndex, at now: Moment) {

@@ -22,6 +22,15 @@ struct CostlyTransactionTests {
       commit()
     }
 
+    /// A leader that has applied a large write in no time, and so lets the most work into its log.
+    static func fast() throws -> Leader {
+      let leader = try Leader()
+      leader.send(CostlyTransactionTests.large, on: 99)
+      leader.commit()
+      leader.bench.replies.removeAll()
+      return leader
+    }
+
     var group: HostedGroup { bench.replicas.groups[0] }
 
     func commit() {
@@ -185,7 +194,7 @@ struct CostlyTransactionTests {
 
   @Test("Another caller's write and a renewal pass a caller's waiting writes, which keep their order")
   func order() throws {
-    let leader = try Leader()
+    let leader = try Leader.fast()
     let before = leader.group.raft.lastIndex
     let own = (0..<20).map { leader.send($0 % 4 == 3 ? Self.plain : Self.delete) }
     #expect(leader.group.raft.lastIndex == before + 2)
@@ -199,7 +208,7 @@ struct CostlyTransactionTests {
   @Test("Writes that may be costly but are cheap share the log, and neither busy callers nor equal ones starve them")
   func cheapRanges() throws {
     for (others, body) in [(2, Self.delete), (40, Self.plain)] {
-      let leader = try Leader()
+      let leader = try Leader.fast()
       var (callers, answers, seen) = ([UInt64: UInt64](), [UInt64: Int](), 0)
       func send(_ caller: UInt64) { callers[leader.send(caller == 0 ? Self.delete : body, on: caller)] = caller }
       for caller in (0...UInt64(others)).reversed() {
@@ -223,7 +232,7 @@ struct CostlyTransactionTests {
 
   @Test("Callers get equal work, whatever the sizes of their writes")
   func equalWork() throws {
-    let leader = try Leader()
+    let leader = try Leader.fast()
     let third = CommandBody.transaction(
       Transaction(success: [.put(key: "k", value: Value([UInt8](repeating: 7, count: 300_000)), wantsPrevious: false)]))
     // These fill the log, so that all the others wait.
@@ -237,7 +246,7 @@ struct CostlyTransactionTests {
 
   @Test("A write that would wait too long is refused at once or at half its time, and is never proposed")
   func refusedEarly() throws {
-    let leader = try Leader()
+    let leader = try Leader.fast()
     let before = leader.group.raft.lastIndex
     let waiting = (0..<40).map { _ in leader.send(Self.large, timeLeft: .seconds(60)) }
     let hasty = leader.send(Self.large, on: 2, timeLeft: .milliseconds(300))
@@ -253,7 +262,7 @@ struct CostlyTransactionTests {
 
   @Test("One caller's waiting writes take at most half of the queue's memory")
   func memory() throws {
-    let leader = try Leader()
+    let leader = try Leader.fast()
     for _ in 0..<70 { leader.send(Self.large) }
     let refused = leader.bench.replies.count
     #expect((10...25).contains(refused))

@@ -5,32 +5,38 @@ import Testing
 
 @Suite("The room in a leader's log")
 struct UnappliedWorkTests {
-  @Test(
-    "The log grows to hold the writes that are applied in 250 ms, and never holds more, not even in the first burst",
-    arguments: [2, 4, 8])
-  func mediumWrites(millisecondsPerWrite: Int64) {
-    let work = 80_000
+  private static let work = 80_000
+  private var log = UnappliedWork()
+  private var last: UInt64 = 0
+  private var now = Moment.zero
+
+  init() { log.capacity = 16 << 20 }
+
+  /// Fills the log, and applies all of it in batches of 30 writes at most. Returns the number of writes.
+  private mutating func burst(eachTaking time: Interval) -> Int64 {
     let write = AdmissionQueue.Write(
       client: ClientToken(connection: 1, number: 1), command: [], commandBytes: 0, caller: nil,
-      owner: .init(requester: .connection(1), isRenewal: false), work: work...work, hasWideRead: false, expires: .never,
-      risk: 0)
-    var log = UnappliedWork()
-    log.capacity = 16 << 20
-    var (proposed, applied, now) = (UInt64(0), UInt64(0), Moment.zero)
-    var held: [Int64] = []
-    for _ in 0..<100 {
-      while log.hasRoom(for: work) {
-        proposed += 1
-        log.add(write, work: work, as: LogIndex(proposed), at: now)
-      }
-      held.append(Int64(proposed - applied) * millisecondsPerWrite)
-      // Each batch takes less than 250 ms, as on a leader that ends its batches early.
-      let began = now
-      applied += 10
-      now = began + .milliseconds(10 * millisecondsPerWrite)
-      log.applied(through: LogIndex(applied), since: began, at: now) { _ in work }
+      owner: .init(requester: .connection(1), isRenewal: false), work: Self.work...Self.work, hasWideRead: false,
+      expires: .never, risk: 0)
+    let before = last
+    while log.hasRoom(for: Self.work) {
+      last += 1
+      log.add(write, work: Self.work, as: LogIndex(last), at: now)
     }
-    #expect(held.allSatisfy { $0 <= 250 })
-    #expect(held.suffix(10).allSatisfy { $0 >= 225 })
+    for start in stride(from: before, to: last, by: 30) {
+      let (began, end) = (now, min(start + 30, last))
+      now = began + time * Int64(end - start)
+      log.applied(through: LogIndex(end), since: began, at: now) { _ in Self.work }
+    }
+    return Int64(last - before)
+  }
+
+  @Test("The log holds the writes that are applied in 250 ms, also after the leader has slowed", arguments: [2, 4, 8])
+  mutating func mediumWrites(milliseconds: Int64) {
+    let first = burst(eachTaking: .microseconds(10))
+    let afterFast = burst(eachTaking: .milliseconds(milliseconds))
+    let afterSlow = burst(eachTaking: .milliseconds(milliseconds))
+    #expect(first <= 26 && afterFast > 200)
+    #expect(abs(afterSlow - 250 / milliseconds) <= 2)
   }
 }
