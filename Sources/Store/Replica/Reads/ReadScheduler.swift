@@ -12,12 +12,17 @@ struct ReadScheduler: Sendable {
     var waitingSince: Moment
     var isReportedSlow: Bool = false
     var failures: Int = 0
+
+    /// Whether it completes the answer of an applied transaction, which cannot be refused any more.
+    var isCompletion: Bool { if case .completion = job.work { true } else { false } }
+    fileprivate var rank: (Int, UInt64) { (isCompletion ? 0 : 1, job.id) }
   }
 
   private struct Queue: Sendable {
     var running: Int = 0
     var new: [Read] = []
-    /// Oldest first. They finish one after the other, because under overload equal shares would finish none in time.
+    /// Completions first, so that a caller's reads do not hold up its writes, and then the oldest. They finish one after
+    /// the other, because under overload equal shares would finish none in time.
     var paused: [Read] = []
     var isTurnOfNew: Bool = true
   }
@@ -33,8 +38,7 @@ struct ReadScheduler: Sendable {
 
   mutating func add(_ job: ReadJob, for requester: Requester, at now: Moment) {
     let read = Read(job: job, requester: requester, begun: now, waitingSince: now)
-    // A completion continues an applied transaction. Behind a flood of new reads, it would hold up its caller's writes.
-    if case .completion = job.work { return pause(read, at: now) }
+    if read.isCompletion { return pause(read, at: now) }
     queues[requester, default: Queue()].new.append(read)
   }
 
@@ -42,7 +46,7 @@ struct ReadScheduler: Sendable {
   mutating func pause(_ read: Read, at now: Moment) {
     var read: Read = read
     read.waitingSince = now
-    let place: Int = queues[read.requester]?.paused.prefix { $0.job.id < read.job.id }.count ?? 0
+    let place: Int = queues[read.requester]?.paused.prefix { $0.rank < read.rank }.count ?? 0
     queues[read.requester, default: Queue()].paused.insert(read, at: place)
   }
 
@@ -72,12 +76,9 @@ struct ReadScheduler: Sendable {
     return jobs
   }
 
-  /// Takes out the reads that have had no slice since `moment`, in the order of their jobs. The completion of a
-  /// transaction's answer stays, because the transaction cannot be refused any more.
+  /// Takes out the reads that have had no slice since `moment`, in the order of their jobs. Completions stay.
   mutating func takeStarved(since moment: Moment) -> [ReadJob] {
-    func isStarved(_ read: Read) -> Bool {
-      if case .completion = read.job.work { false } else { read.waitingSince < moment }
-    }
+    func isStarved(_ read: Read) -> Bool { !read.isCompletion && read.waitingSince < moment }
     var starved: [ReadJob] = []
     for (requester, queue) in queues
     where queue.new.contains(where: isStarved) || queue.paused.contains(where: isStarved) {

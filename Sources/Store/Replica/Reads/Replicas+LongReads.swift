@@ -41,7 +41,7 @@ extension Replicas {
   private func reportIfSlow(
     _ slot: Int, _ read: inout ReadScheduler.Read, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
-    let kind: SlowRequest.Kind = if case .completion = read.job.work { .transaction } else { .range }
+    let kind: SlowRequest.Kind = read.isCompletion ? .transaction : .range
     let request = SlowRequest(
       requester: read.requester, group: read.job.group, kind: kind, keysVisited: read.job.work.keysVisited,
       duration: now - read.begun, isFirstReport: !read.isReportedSlow)

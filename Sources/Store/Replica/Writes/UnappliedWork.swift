@@ -79,7 +79,7 @@ struct UnappliedWork: Sendable {
   }
 
   private static func update(_ throughput: inout Int, with work: Int, in time: Interval) {
-    // The least time keeps a single cheap entry from counting as proof of any speed.
+    // Without a least time, one small put that ends within a tick of the clock would open the whole log.
     let measured = Int(Int64(work) * target.nanoseconds / max(time, .microseconds(100)).nanoseconds)
     // Quick work shows only that the leader can do at least this much.
     throughput = time > target ? measured : max(throughput, measured)

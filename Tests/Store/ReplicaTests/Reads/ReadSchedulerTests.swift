@@ -48,6 +48,26 @@ struct ReadSchedulerTests {
     #expect(scheduler.isIdle && slicesLeft.values.allSatisfy { $0 == 0 })
   }
 
+  @Test("A transaction's completion passes its caller's new reads and its older scans")
+  func completion() throws {
+    var scheduler = ReadScheduler()
+    for id in UInt64(1)...100 { scheduler.add(job(id), for: .name("a"), at: .zero) }
+    var running = scheduler.beginSlices(of: .name("a")).map(\.id)
+    // No read ever ends.
+    func nextSlice() throws -> UInt64 {
+      let ended = scheduler.endSlice(of: running.removeFirst())
+      scheduler.pause(try #require(ended), at: .zero)
+      running += scheduler.beginSlices(of: .name("a")).map(\.id)
+      return try #require(running.last)
+    }
+    for _ in 0..<40 { _ = try nextSlice() }
+    let transaction = Transaction(success: [.range(RangeQuery(range: .all))])
+    let plan = try #require(AnswerCompletion(of: transaction, succeeded: true, at: Revision(2)))
+    scheduler.add(ReadJob(id: 101, group: GroupID(2), work: .completion(plan)), for: .name("a"), at: .zero)
+    let slices = [try nextSlice(), try nextSlice()]
+    #expect(slices.contains(101))
+  }
+
   @Test("Only reads that have waited for a slice too long are given up")
   func starved() {
     var scheduler = ReadScheduler()
