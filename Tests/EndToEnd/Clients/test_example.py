@@ -172,11 +172,11 @@ class Example(ClusterTest):
         self.assert_applied_once(task_versions=5)
 
     def test_only_a_corrupt_row_ends_the_retries_after_a_500(self):
-        codes = ["wrong-index-keys", "damaged"]
+        coding = {"system": "https://quartet.example/CodeSystem/error", "code": "damaged"}
+        bodies = ["Bad Gateway", {"issue": [{"details": {}}]}, {"issue": [{"details": {"text": "", "coding": [coding]}}]}]
 
         def relay(path, forward):
-            details = {"text": "", "coding": [{"system": "https://quartet.example/CodeSystem/error", "code": codes.pop(0)}]}
-            return 500, json.dumps({"issue": [{"details": details}]}).encode()
+            return 500, json.dumps(bodies.pop(0)).encode()
 
         done = self.run_case(self.proxy(self.servers[0], relay), status=1)
         self.assertIn("500 damaged", done.stderr)

@@ -41,10 +41,12 @@ class Refused(Exception):
     def __init__(self, status: int, body: bytes) -> None:
         try:
             details = json.loads(body)["issue"][0]["details"]
-        except (ValueError, LookupError):  # A proxy's error page is not an OperationOutcome.
-            details = {"coding": [], "text": ""}
-        self.code: str = next((one["code"] for one in details["coding"] if one["system"] == ERROR_SYSTEM), "")
-        super().__init__(f"{status} {self.code}: {details['text']}")
+            code = next((one["code"] for one in details["coding"] if one["system"] == ERROR_SYSTEM), "")
+            text = details["text"]
+        except (ValueError, LookupError, TypeError):  # A proxy's error page is not one of Quartet's OperationOutcomes.
+            code = text = ""
+        self.code: str = code
+        super().__init__(f"{status} {code}: {text}")
 
 
 class Incomplete(Exception):
