@@ -2,6 +2,8 @@
 # The parts of 'Tests/run --long', each with its name, description and command. Tests/run, Tests/long and the nightly
 # workflow define 'part' and source this file.
 
+. Tests/selection.sh
+
 part mistakes 'every known mistake, planted in a copy of the sources, is found by the simulator' \
   stage mistakes Tests/Mistakes/run
 part seeds 'thousands of simulated clusters and services' \
@@ -21,9 +23,9 @@ part sanitizer 'the buffers, decoders and SQLite bindings under AddressSanitizer
 part power 'losses of power under real processes, again and again' \
   run_clusters PowerLosses/
 part clusters 'real clusters: chaos, stale reads, catching up, races' \
-  run_clusters ClusterTests --skip 'SevenMachines|FromRelease|PowerLosses/'
+  run_clusters ClusterTests --skip "$machine_scenarios|FromRelease|PowerLosses/"
 part machines 'seven machines: every node replaced, every supplier and nation partitioned' \
-  run_clusters SevenMachines
+  run_clusters "$machine_scenarios"
 part clients 'stock Python clients of etcd and FHIR, Patroni, the board in Chromium, and sign-in with LemonLDAP::NG' \
   run_harness Clients
 part alerts "the alert rules, with Prometheus's promtool" \

@@ -14,6 +14,10 @@ kept_scenarios=(
   'Damage/changedByteIsRead' # a bit flips on a disk
 )
 
+# These scenarios start a client inside a network namespace. Swift's shared worker threads can inherit that namespace from
+# the client's thread, and then cannot reach a cluster on loopback. So these scenarios get a process of their own.
+machine_scenarios='SevenMachines|Placement/machines'
+
 # These tests need no cluster, but they loop over many seeds or inputs. A plain run has all the others.
 slow_tests=(
   'BadRowTests\.OddRowSeedTests/'

@@ -233,7 +233,7 @@ extension ClusterScenarios {
     }
 
     @Test(
-      "On eight machines with TLS and dropped packets, also after a restart", .long("clusters"))
+      "On eight machines with TLS and dropped packets, also after a restart", .long("machines"))
     func machines() async throws {
       try await Machines.with { machines in
         try await machines.start()
