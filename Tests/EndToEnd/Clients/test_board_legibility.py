@@ -112,6 +112,8 @@ class Legibility(DeskTest):
             page.set_viewport_size({"width": width, "height": 768})
             for call in ("Mill Lane", "callback"):
                 self.open_call(page, call)
+                # A list keeps its height while the pointer is on a row, even a height from before the window shrank.
+                page.mouse.move(0, 0)
                 for name in ("callbacks", "tasks", "units", "others"):
                     expect(page.locator(f"#{name} tr")).to_be_in_viewport(ratio=0.99)
 
