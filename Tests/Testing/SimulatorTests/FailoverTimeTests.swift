@@ -31,8 +31,7 @@ struct FailoverTimeTests {
     let pauses = try await pauses { world, nodes in
       for node in nodes { if crashes { world.kill(node) } else { world.pauseForGood(node) } }
     }
-    // Each split vote adds an election timeout. The bound allows for two in a row, which the long run's seeds include.
-    try check(pauses, median: .seconds(1), longest: .seconds(2))
+    try check(pauses, median: .seconds(1), longest: .milliseconds(1_500))
   }
 
   @Test(
