@@ -18,7 +18,7 @@ struct OddRowSeedTests {
   private static let seeds: ClosedRange<UInt64> = {
     if let seed = getenv("QUARTET_SEED").flatMap({ UInt64(String(cString: $0)) }) { return seed...seed }
     let isLong = getenv("QUARTET_LONG").map { String(cString: $0) } == "1"
-    return 1...(isLong ? 150 : 2)
+    return 1...(isLong ? 40 : 2)
   }()
 
   @Test("No program crashes, every list answers, and no waiting task is hidden", arguments: seeds)

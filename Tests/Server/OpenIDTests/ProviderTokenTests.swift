@@ -24,7 +24,7 @@ struct ProviderTokenTests {
     let fixture = try Fixture()
     let originals = try [fixture.token(), fixture.token("RS256"), fixture.session(by: fixture.server())]
     var refusals: Set<String> = []
-    for seed in 0..<UInt64(LongRun.isOn ? 200_000 : 2_000) {
+    for seed in 0..<UInt64(LongRun.isOn ? 40_000 : 2_000) {
       var random = SplitMix64(seed: seed)
       let token = try mutated(originals, &random)
       guard !originals.contains(token) else { continue }

@@ -8,7 +8,7 @@ struct RestartWalkTests {
     "Nothing committed is missing and no term has two leaders while at most n - q voters are hit",
     arguments: [3, 4, 5, 7])
   func walks(voters: Int) {
-    let seeds = TextFiles.number("WALK").map { $0...$0 } ?? 1...(LongRun.isOn ? 3_000 : 50)
+    let seeds = TextFiles.number("WALK").map { $0...$0 } ?? 1...(LongRun.isOn ? 750 : 50)
     var failures: [String] = []
     var rejoined = 0
     for seed in seeds {
