@@ -186,11 +186,21 @@ extension RaftGroup {
     last.reaches(log.lastID) && rejoining.mustReach.map(last.reaches) ?? true
   }
 
-  /// Grants nothing durable, so it changes nothing here.
+  /// Gives a rival that is about to campaign a head start, because two candidates at once would split the vote.
+  ///
+  /// The delay is short, so a rival that cannot win does not keep this replica from campaigning. If two pre-votes cross,
+  /// the replica with the higher id abandons its own.
+  private mutating func giveWay(to rival: ReplicaID) {
+    electionDeadline = max(electionDeadline, clock + timing.heartbeat)
+    if role == .preCandidate, rival < replica { ballot.start(.zero) }
+  }
+
+  /// A pre-vote promises nothing, so it writes nothing to disk.
   mutating func receive(
     preVote request: VoteRequest, from candidate: ReplicaID, term: Term, into effects: inout Effects
   ) {
     let granted = term > hardState.term && !withholdsVotes && !protectsLeader && isElectable(request.last)
+    if granted { giveWay(to: candidate) }
     let reply = VoteReply(granted: granted, requestTerm: term)
     effects.sends.append(message(to: candidate, .preVoteReply(reply)))
   }

@@ -50,7 +50,7 @@ struct EvidenceTests {
       "old_copy_votes_for_who_is_further", "old_copy_after_a_change_of_membership", "learner_does_not_bar_elections",
       "forgotten_words_count_no_more", "silent_voter_is_done_without", "leaving_voters_are_not_preferred",
       "heartbeat_slows_when_quiet", "read_asks_the_quickest_majority", "learner_forgets_a_silent_leader",
-      "read_asks_everybody_after_a_lost_round",
+      "read_asks_everybody_after_a_lost_round", "prevotes_cross", "prevote_delays_own_campaign",
       "stamp_opens_an_era", "uncompared_append_is_not_acknowledged", "holder_is_passed_over_during_a_change",
     ]
     var named = Set(rules)
