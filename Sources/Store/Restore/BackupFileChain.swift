@@ -148,7 +148,7 @@ struct BackupFileChain: RestoreSource {
     let lastEarlier = files[..<(firstLater ?? files.count)].lastIndex {
       $0.label.time.milliseconds <= time.milliseconds
     }
-    let isAboveFloor = hadReachedFloor(at: time, files)
+    let isAboveFloor = try hadReachedFloor(at: time, firstLater: firstLater)
 
     if let firstLater {
       let followsEarlierFile = firstLater == 0 || lastEarlier == firstLater - 1
@@ -170,16 +170,23 @@ struct BackupFileChain: RestoreSource {
     return lastRowTime.milliseconds > time.milliseconds
   }
 
-  /// Returns true if the file labels show that the keyspace had reached the oldest restorable revision (the floor) by
+  /// Returns true if the files show that the keyspace had reached the oldest restorable revision (the floor) by
   /// `time`. A time before the floor cannot be mapped to a revision: compaction has removed the deletion records there,
   /// so the result could include deletions that were made after `time`.
-  private func hadReachedFloor(at time: WallTime, _ files: [RowFile]) -> Bool {
+  private func hadReachedFloor(at time: WallTime, firstLater: Int?) throws -> Bool {
     let floor = outline.floor
     if floor == .zero { return true }
 
-    return files.contains { file in
-      let reachedAt = file.label.time(reaching: floor)?.milliseconds ?? .max
+    let isShownByLabel = links[..<gaplessCount].contains { link in
+      let reachedAt = link.file.label.time(reaching: floor)?.milliseconds ?? .max
       return reachedAt <= time.milliseconds
+    }
+    if isShownByLabel { return true }
+
+    // Labels do not mention compactions, so read the files between the floor and the first row after `time`.
+    let end = firstLater.map { $0 + 1 } ?? gaplessCount
+    return try links[..<end].contains { link in
+      try link.file.label.through > floor && link.batch(keys).hasCompaction(above: floor, by: time)
     }
   }
 

@@ -18,6 +18,14 @@ protocol RestoreSource {
   func read(after position: Revision, _ take: (RowBatch, StateHeader) throws -> Void) throws
 }
 
+extension RowBatch {
+  /// Whether a compaction record shows that the keyspace had passed `floor`, its oldest restorable revision, by `time`.
+  /// That record is the only evidence if the revision at the floor was a deletion, which the compaction has removed.
+  func hasCompaction(above floor: Revision, by time: WallTime) -> Bool {
+    compactions.contains { $0.revision > floor && $0.stamp.time.milliseconds <= time.milliseconds }
+  }
+}
+
 /// Describes the revisions that a source holds.
 ///
 /// ```

@@ -164,21 +164,11 @@ final class SurvivingHistory: RestoreSource {
           if row.revision >= outline.floor { isAboveFloor = true }
         }
       }
-      if !isAboveFloor { isAboveFloor = hasCompactionAboveFloor(batch, by: time) }
+      if !isAboveFloor { isAboveFloor = batch.hasCompaction(above: outline.floor, by: time) }
     }
 
     guard previousRowHasTime, isAboveFloor else { return nil }
     return point ?? outline.reach
-  }
-
-  /// Whether a compaction record in `batch` shows, by its revision and timestamp, that the keyspace had passed the
-  /// oldest restorable revision by `time`.
-  private func hasCompactionAboveFloor(_ batch: RowBatch, by time: WallTime) -> Bool {
-    batch.compactions.contains { compaction in
-      let isAboveFloor = compaction.revision > outline.floor
-      let isEarlyEnough = compaction.stamp.time.milliseconds <= time.milliseconds
-      return isAboveFloor && isEarlyEnough
-    }
   }
 
   func rows(at revision: Revision) throws -> [StateRow] {

@@ -10,10 +10,11 @@ import Testing
 @Suite("A sequence of restores loses no request, no revocation and no revision")
 struct RestoreSequenceTests {
   /// `RESTORE_SEEDS=FIRST..LAST` chooses the seeds.
-  private static var seeds: ClosedRange<UInt64> {
+  private static var seeds: [UInt64] {
     let bounds = getenv("RESTORE_SEEDS").map { String(cString: $0).split(separator: ".").compactMap { UInt64($0) } }
-    if let first = bounds?.first, let last = bounds?.last { return first...last }
-    return 1...(getenv("QUARTET_LONG") == nil ? 8 : 500)
+    if let first = bounds?.first, let last = bounds?.last { return Array(first...last) }
+    // In seed 164, only a compaction's record shows that the recovery point is not compacted.
+    return getenv("QUARTET_LONG") == nil ? Array(1...8) + [164] : Array(1...500)
   }
 
   @Test("Up to four restores, of any earlier cluster, to any point, with some clusters left out")
