@@ -26,18 +26,27 @@ struct ContractTests {
       .map { String($0.split(separator: "\"")[1]) }
   }
 
-  /// Random shifts seldom make these moves within ten minutes.
-  @Test("The properties hold when a callback is completed by mistake, and its call is reopened")
-  func mistakenCompletion() async throws {
-    let kinds: [ContractMove.Kind] = [
-      .openCall, .requestCallback, .amend, .completeCallback, .close, .reopen, .requestCallback,
-    ]
-    for seed: UInt64 in 1...4 {
+  /// Plays moves in a fixed order. Each seed gives them other targets and arguments.
+  private func play(_ kinds: [ContractMove.Kind], seeds: ClosedRange<UInt64>) async throws {
+    for seed in seeds {
       let moves = zip(kinds, (seed * 100)...).map { ContractMove(kind: $0, seed: $1) }
       do { try await ContractShift().run(moves) } catch let violation as ContractShift.Violation {
         Issue.record("seed \(seed): \(violation)")
       }
     }
+  }
+
+  /// Random shifts seldom make these moves within ten minutes.
+  @Test("The properties hold when a callback is completed by mistake, and its call is reopened")
+  func mistakenCompletion() async throws {
+    try await play(
+      [.openCall, .requestCallback, .amend, .completeCallback, .close, .reopen, .requestCallback], seeds: 1...4)
+  }
+
+  /// Random shifts seldom dispense an item again after one pharmacy's part supply and another's supply from paper.
+  @Test("The properties hold when two pharmacies dispense one item again and again")
+  func repeatedDispenses() async throws {
+    try await play([.openCall, .prescribe] + Array(repeating: .dispense, count: 5), seeds: 1...20)
   }
 
   @Test("A failed read leaves an answer the same, makes it an error, or is named in it")
