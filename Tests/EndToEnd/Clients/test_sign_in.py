@@ -209,8 +209,14 @@ class SignIn(SignInTest):
         self.processes[self.issuer].kill()
         token = self.token("dispatch")[1]
         eventually("the server accepts the token", lambda: self.answers(f"{self.first}/board/queues", token))
-        page.reload()
+        # A new page sends two requests without a token. Refuse the second only once the token is in the form.
+        held = []
+        page.route("**/board/queues", lambda route: held.append(route), times=1)
+        with page.expect_request("**/board/queues"):
+            page.reload()
         page.get_by_label("Your token").fill(token)
+        with page.expect_request_finished(lambda request: request.url.endswith("/board/queues")):
+            held[0].continue_()
         page.keyboard.press("Enter")
         expect(page.locator("#link")).to_have_text("● Live")
 

@@ -67,7 +67,8 @@ export function showSignIn(refusal) {
   useCredential(null);
   byID("sign-in").hidden = false;
   draw();
-  (byID("providers").querySelector("button") ?? byID("token")).focus();
+  // Each pending request brings its own refusal, and a late one must not move the focus while a token is being entered.
+  if (!byID("sign-in").contains(document.activeElement)) (byID("providers").querySelector("button") ?? byID("token")).focus();
 }
 
 async function accept({ token, ...person }) {
