@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from functools import partial
 from statistics import median
 
+from endurance import endurance
 from programs import MeasurementError, Programs, Report
 from results import PROJECT, Figures
 
@@ -276,4 +277,5 @@ MEASUREMENTS: dict[str, Measurement] = {
     "upkeep-small": strain(f"upkeep --nodes 3 {CALLS} --clients 128 --keys 200000", UPKEEP),
     "archive-large": strain(f"archive {CALLS} --seconds 20 --keys 20000", ARCHIVE),
     "upkeep-large": strain(f"upkeep --nodes 3 {CALLS} --clients 128 --keys 2000000", UPKEEP),
+    "endurance": Measurement(f"run {FHIR} --keys 100 --seconds 1h --kill supplier", endurance),
 }

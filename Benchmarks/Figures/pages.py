@@ -136,6 +136,17 @@ def urgent_care(source: Source) -> Rows:
     yield at_most("without load: CPU of five nodes and five FHIR servers", source["idle"]["cores"], "cores")
 
 
+def endurance(source: Source) -> Rows:
+    lines = [("memory of a node", "MB", "MB"), ("open files of a node", "files", "count"), ("p99", "p99 ms", "ms")]
+    for label, name, unit in lines:
+        yield [label, *(amount(source["endurance"][f"{part} {name}"], unit) for part in ["start", "middle", "end"])]
+
+
+def endurance_totals(source: Source) -> Rows:
+    yield at_most("failed requests", source["endurance"]["failed"], "count", 0)
+    yield at_most("slowest request", source["endurance"]["max ms"], "ms", 5_000)
+
+
 def calls(source: Source) -> Rows:
     yield ["operations a second", number(source["calls"]["per second"], 3), ""]
     figures = source["calls"]
@@ -294,6 +305,8 @@ TABLES: dict[str, tuple[list[str], Callable[[Source], Rows]]] = {
     "generators": (["load", "Quartet's generator", "pgbench"], generators),
     "admission": (GOALS, admission),
     "urgent-care": (GOALS, urgent_care),
+    "endurance": (["measure", "minutes 1 to 5", "minutes 26 to 30", "minutes 56 to 60"], endurance),
+    "endurance-totals": (["in the whole hour", "result", "goal"], endurance_totals),
     "calls": (GOALS, calls),
     "failover": (["longest pause of writes", "result", "goal"], failover),
     "extra-load": (GOALS, extra_load),
