@@ -37,8 +37,10 @@ extension R4.Task {
     json.setMember("extension", to: .array(others + [["url": .string(Self.missedURL), "extension": parts]]))
   }
 
+  /// The service is compared too, because mutual aid changes a task's service, and two services can use one callsign.
   fileprivate func member(_ unit: Unit) -> Supporter? {
-    crew.first { $0.callsign == unit.callsign } ?? crew.first { unit.answers(to: $0.callsign) }
+    guard unit.service.code == service else { return nil }
+    return crew.first { $0.callsign == unit.callsign } ?? crew.first { unit.answers(to: $0.callsign) }
   }
 }
 

@@ -73,10 +73,10 @@ public struct UpdateUnitStatus: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     var loaded = try view.task(task, .dispatch)
+    if unit.service.nation == view.home, let recorded = try recordIfMissed(on: loaded, &view) { return recorded }
     try view.require(
       unit.service.nation == view.home && unit.service.code == loaded.resource.service, "unit",
       "the unit and the task belong to different services")
-    if let recorded = try recordIfMissed(on: loaded, &view) { return recorded }
     // Decide whether this is the lead unit. Spellings such as `A1` and `A-01` normally mean the same unit, but older
     // clients may have allocated them as two. So a callsign that exactly matches a supporting unit is not the lead.
     let leads = unit.answers(to: loaded.resource.lead) && !loaded.resource.support.contains(unit.callsign)

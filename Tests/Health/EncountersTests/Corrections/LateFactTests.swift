@@ -139,6 +139,26 @@ struct LateFactTests {
     #expect(try await ward.task(task).unitStatus == .onScene)
   }
 
+  @Test("After mutual aid, a missed status belongs to the service whose unit was on the task")
+  func missedBeforeMutualAid() async throws {
+    let task = try await ward.openIncident().task
+    let other = service(.england, "X26")
+    try await ward.dispatch(unit("A1"), to: task)
+    try await ward.run(RejectTask(task, reason: "diverted"), at: Ward.morning.minutes(10))
+    _ = try await ward.store.mutualAid(MutualAid(task, to: other, reason: "nearer"), as: ward.request())
+    await #expect(throws: EncounterError.self) {
+      try await fromPaper(UpdateUnitStatus(unit("A1", of: other), on: task, .onScene), at: Ward.morning.minutes(5))
+    }
+    await #expect(throws: EncounterError.self) {
+      try await fromPaper(UpdateUnitStatus(unit("A2"), on: task, .mobile), at: Ward.morning.minutes(5))
+    }
+    let departure = UpdateUnitStatus(unit("A1"), on: task, .mobile)
+    #expect(try await ward.refusal(of: departure, at: Ward.morning.minutes(5)).path == "unit")
+    _ = try await fromPaper(departure, at: Ward.morning.minutes(5))
+    let expected = R4.Task.MissedStatus(callsign: "A1", status: .mobile, at: Ward.morning.minutes(5))
+    #expect(try await ward.task(task).missedStatuses == [expected])
+  }
+
   @Test("Withdrawing an ended call keeps the time of its end")
   func withdrawal() async throws {
     let call = try await ward.openCall().encounter.id
