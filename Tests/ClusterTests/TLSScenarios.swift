@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetClient
+import QuartetEncounters
 import QuartetJSON
 import QuartetModel
 import QuartetNetwork
@@ -350,6 +351,8 @@ extension ClusterScenarios {
       defer { client.close() }
       #expect(try await client.keyspace("wales").get("greeting").value?.value == "hello")
 
+      try await expectKeysAreNeverGuessed(on: dev, client)
+
       guard (try? LabFiles.run("curl", "--version")) != nil else {
         throw Missing("curl", remedy: "apt-get install curl")
       }
@@ -365,6 +368,28 @@ extension ClusterScenarios {
       for (path, status) in [("/livez", "200"), ("/readyz", "200"), ("/metrics", "403"), ("/keyspaces", "403")] {
         #expect(try await shell(anonymous + path).hasSuffix(status), "\(path)")
       }
+    }
+
+    /// Only dev's own cluster file names the development keys. Every other caller must ask for them.
+    private func expectKeysAreNeverGuessed(on dev: DevProcess, _ client: QuartetClient) async throws {
+      let opening = ["encounter", "open", "--service", "england/X26"]
+      #expect(try await dev.run(words: opening).code == 0)
+      let certificate = try #require(try JSONValue(parsing: LabFiles.bytes(of: dev.clusterFile))["tls"]?["certificate"]?.string)
+      let byAddress = ["--cluster", dev.nodes[0].client, "--tls-certificate", certificate]
+      for command in [opening, ["fhir", "export"]] {
+        let refused = try await dev.run(words: command + byAddress)
+        #expect(refused.code == 64 && refused.errors.contains("--index-keys development"))
+        #expect(try await dev.run(words: command + byAddress + ["--index-keys", "development"]).code == 0)
+      }
+
+      let service = EncounterLab.services[0]
+      _ = try await EncounterStore(client, secrets: .development).openCall(at: service)
+      let direct = await #expect(throws: EncounterError.self) { try await EncounterStore(client).openCall(at: service) }
+      let wrapped = await #expect(throws: EncounterError.self) {
+        let store = EncounterStore { LastKnownKeyspace(client.keyspace("\($0)"), maxAge: .seconds(600), node: nil) }
+        return try await store.clusterTime(of: .england)
+      }
+      #expect(direct?.code == .wrongIndexKeys && wrapped?.code == .wrongIndexKeys)
     }
   }
 }

@@ -39,6 +39,8 @@ package struct ClusterFile: Hashable, Sendable {
   /// What commands show unless they are told otherwise. Relative paths count from the file's directory.
   package var tls: TLSFiles?
   package var refused = QuartetClient.RefusedSuppliers()
+  /// Set by `quartet dev --tls` if it was given no key file, so that commands on its cluster need no `--index-keys`.
+  package var usesDevelopmentKeys = false
 
   package static let sizeMax = 4 << 20
 
@@ -101,6 +103,7 @@ package struct ClusterFile: Hashable, Sendable {
       nodes[position].servePID = node["serve_pid"]?.int64.flatMap { Int32(exactly: $0) }
     }
     self.init(nodes: nodes)
+    usesDevelopmentKeys = value["development_keys"] == true
     do {
       tls = try TLSFiles(inClusterFile: value)
       refused = try QuartetClient.RefusedSuppliers(inClusterFile: value)
@@ -122,6 +125,7 @@ package struct ClusterFile: Hashable, Sendable {
     ]
     if let tls { document.setMember("tls", to: tls.json) }
     if !refused.isEmpty { document.setMember("refused", to: refused.json) }
+    if usesDevelopmentKeys { document.setMember("development_keys", to: true) }
     return document
   }
 

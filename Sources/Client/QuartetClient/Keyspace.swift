@@ -22,7 +22,7 @@ public struct Keyspace: KeyValueStore {
   ) async throws(QuartetError) -> Reply<ReadResult.Value> {
     let reply = try await perform(query, .linearizable, options)
     guard case .read(let result) = reply.body, result.staleness == nil else { throw .unexpected(reply) }
-    return Reply(result.value, origin: Origin(reply.header))
+    return Reply(result.value, origin: origin(of: reply))
   }
 
   public func readStale(
@@ -32,7 +32,7 @@ public struct Keyspace: KeyValueStore {
     let reply = try await perform(query, consistency, options)
     guard case .read(let result) = reply.body, let staleness = result.staleness else { throw .unexpected(reply) }
     return StaleReply(
-      result.value, origin: Origin(reply.header), age: staleness.age, isAgeLeast: staleness.isLeast)
+      result.value, origin: origin(of: reply), age: staleness.age, isAgeLeast: staleness.isLeast)
   }
 
   private func perform(
@@ -75,7 +75,13 @@ public struct Keyspace: KeyValueStore {
     } catch {
       throw .malformed("the result cannot be read: \(error)", outcome: .applied, node: reply.header.node)
     }
-    return Reply(result, origin: Origin(reply.header), logTime: logTime)
+    return Reply(result, origin: origin(of: reply), logTime: logTime)
+  }
+
+  private func origin(of reply: ClientReply) -> Origin {
+    var origin = Origin(reply.header)
+    origin.isOverTLS = usesTLS
+    return origin
   }
 }
 

@@ -58,7 +58,7 @@ public final class QuartetClient: Sendable {
   private let isClosed = Mutex(false)
   private let thread: WorkerThread
   private let hasStopped = Latch()
-  let usesTLS: Bool
+  package let usesTLS: Bool
   let reporter: EventReporter?
   let locks = HeldLocks()
   /// It is nil in Quartet's own programs, which write patients' records on purpose.

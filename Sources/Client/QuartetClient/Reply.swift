@@ -76,6 +76,7 @@ public struct Origin: Hashable, Sendable {
   /// The cluster's time when the node answered: what claims and leases go by, whatever this machine's clock shows. nil from a node
   /// of an earlier version.
   public var clusterTime: WallTime?
+  package var isOverTLS = false
 
   public init(
     keyspace: String, revision: Revision, node: String, nation: String, cluster: Identifier, term: UInt64,

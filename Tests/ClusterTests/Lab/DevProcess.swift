@@ -81,7 +81,9 @@ final class DevProcess: Sendable {
   }
 
   /// `quartet …` from another shell.
-  func run(_ words: String...) async throws -> LabCluster.CommandResult {
+  func run(_ words: String...) async throws -> LabCluster.CommandResult { try await run(words: words) }
+
+  func run(words: [String]) async throws -> LabCluster.CommandResult {
     let name = "\(directory)/run-\(UInt64.random(in: 0...UInt64.max))"
     let process = try LabProcess(
       [binary] + words, output: name + ".out", errors: name + ".err", environment: ["QUARTET_CLUSTER": clusterFile])

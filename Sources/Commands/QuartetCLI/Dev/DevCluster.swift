@@ -67,7 +67,9 @@ final class DevCluster {
   private var file: ClusterFile {
     var nodes = children.map(\.node)
     for position in nodes.indices { nodes[position].servePID = servers.pid(beside: nodes[position].name) }
-    return ClusterFile(nodes: nodes, tls: plan.certificates?.person)
+    var file = ClusterFile(nodes: nodes, tls: plan.certificates?.person)
+    file.usesDevelopmentKeys = file.tls != nil && plan.indexKeysFile == nil
+    return file
   }
 
   /// Starts every node and serves until all have stopped.

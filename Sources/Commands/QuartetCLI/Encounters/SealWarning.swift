@@ -4,7 +4,7 @@ import QuartetModel
 import QuartetOperating
 import Synchronization
 
-/// Warns, once, before a command binds a real cluster to the publicly known development keys.
+/// Warns, once, before a command binds a cluster without TLS to the publicly known development keys.
 ///
 /// The first operation in a keyspace stores a fingerprint of its index keys (the seal), and other keys are refused from
 /// then on. That write itself triggers the warning, so no command can bypass it.
@@ -12,10 +12,10 @@ final class SealWarning: Sendable {
   private let invocation: Invocation
   private let isGiven = Atomic(false)
 
-  /// Returns nil if no warning is needed: a key file was given, or the cluster is a development cluster.
+  /// Returns nil if no warning is needed: keys were named, or the cluster is a development cluster.
   init?(_ keys: IndexKeyFile, cluster: ClusterFile?, _ invocation: Invocation) {
     // Process ids in the cluster file identify a development cluster, since only `quartet dev` records them.
-    guard keys.path == nil, cluster?.nodes.contains(where: { $0.pid != 0 }) != true else { return nil }
+    guard !keys.isNamed, cluster?.nodes.contains(where: { $0.pid != 0 }) != true else { return nil }
     self.invocation = invocation
   }
 

@@ -136,7 +136,6 @@ enum FHIRCommands {
       console.say("retrying for up to \(Quantities.text(seconds: patience.milliseconds / 1_000)), because \(reason)")
     }
     let chosen = options
-    let keys = try IndexKeyFile(invocation)
     let files = words.map { ImportFile($0) }
     // A file that is not there is found before the first is begun.
     try invocation.advising("Give JSON or NDJSON files, such as DIR/*.ndjson, or '-' for standard input") {
@@ -146,6 +145,7 @@ enum FHIRCommands {
     let begun = Clock.now()
     let console = invocation.console
     let report = try await invocation.withClient { client, cluster in
+      let keys = try IndexKeyFile(invocation, cluster: cluster, usesTLS: client.usesTLS)
       let meter = ProgressMeter(console)
       let warning = SealWarning(keys, cluster: cluster, invocation)
       let store = EncounterStore(secrets: keys.keys) { AnyKeyspace(client.keyspace($0.description), warning: warning) }

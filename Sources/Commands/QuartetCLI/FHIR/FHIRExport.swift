@@ -53,11 +53,11 @@ struct FHIRExport {
 
   func run() async throws -> ExitCode {
     let file = try OutputFile(invocation.text("--out"))
-    let keys = try IndexKeyFile(invocation).keys
     let (parts, gaps): ([KeyspaceExport], ExportCoverage)
     do {
-      (parts, gaps) = try await invocation.withClient { client, _ in
-        try await export(from: client, keys, to: file)
+      (parts, gaps) = try await invocation.withClient { client, cluster in
+        let keys = try IndexKeyFile(invocation, cluster: cluster, usesTLS: client.usesTLS).keys
+        return try await export(from: client, keys, to: file)
       }
     } catch {
       var failure = CommandFailure(error)

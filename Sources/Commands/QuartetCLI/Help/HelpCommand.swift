@@ -213,7 +213,8 @@ enum HelpCommand {
       {"england": "…", "scotland": "…", "wales": "…", "northern-ireland": "…", "demographics": "…", "data": ["…"]}
 
     Each key is 64 to 128 hexadecimal digits, as 'openssl rand -hex 32' prints, and all must differ. Protect the file like
-    a password, and keep a copy elsewhere. Without a file, publicly known development keys are used.
+    a password, and keep a copy elsewhere. Without a file, a cluster without TLS uses the public development keys. With TLS,
+    ask for them with '--index-keys development'.
 
     The first five are the index keys. Names and NHS, CHI or H&C numbers are indexed by keyed hashes
     (HMAC-SHA-256), so row keys do not reveal them. 'quartet encounters seal' binds each keyspace to them.

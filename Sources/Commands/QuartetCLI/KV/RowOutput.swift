@@ -109,10 +109,10 @@ extension Invocation {
     return RowOutput(form: has("--hex") ? .hex : has("--base64") ? .base64 : .automatic, cipher: try cipher(of: keyspaceName))
   }
 
-  /// Returns nil unless a key file is named. Scripts about plain keys must not fail for a file that the environment names.
+  /// Returns nil unless keys are named. Scripts about plain keys must not fail for a file that the environment names.
   func cipher(of keyspace: String) throws(CommandFailure) -> RowCipher? {
     let file = has("--index-keys") ? try IndexKeyFile(self) : try? IndexKeyFile(self)
-    guard let file, file.path != nil, let nation = Nation(keyspace) else { return nil }
+    guard let file, file.isNamed, let nation = Nation(keyspace) else { return nil }
     return RowCipher(file.keys, of: nation)
   }
 

@@ -68,7 +68,7 @@ enum ServeCommand {
   private static func run(_ invocation: Invocation) throws -> ExitCode {
     let found = try invocation.findCluster()
     let own = try invocation.tlsFiles(for: found).map { try TLSCredentials($0) }
-    var settings = try settings(invocation, hasTLS: own != nil)
+    var settings = try settings(invocation, cluster: found.cluster, hasTLS: own != nil)
     settings.name = own?.name.principal
     settings.credentials = own
     if own == nil, let option = ["--oidc", "--rules"].first(where: invocation.has) {
@@ -195,13 +195,14 @@ enum ServeCommand {
     }
   }
 
-  private static func settings(_ invocation: Invocation, hasTLS: Bool) throws(CommandFailure) -> FHIRServer.Settings {
+  private static func settings(
+    _ invocation: Invocation, cluster: ClusterFile, hasTLS: Bool
+  ) throws(CommandFailure) -> FHIRServer.Settings {
     guard let address = try? Address(parsing: invocation.text("--listen") ?? "127.0.0.1:7403") else {
       throw .usage("--listen takes HOST:PORT, such as 127.0.0.1:8080")
     }
     var settings = FHIRServer.Settings(address: address)
-    let (keys, hasHTTPS) = (try IndexKeyFile(invocation), invocation.has("--http-certificate"))
-    settings.indexKeys = keys.keys
+    let hasHTTPS = invocation.has("--http-certificate")
     settings.guardsRestricted = invocation.has("--guard-restricted")
     settings.timeout = try invocation.interval("--timeout") ?? settings.timeout
     guard hasHTTPS == invocation.has("--http-key") else {
@@ -237,8 +238,10 @@ enum ServeCommand {
     guard address.isLoopback || hasHTTPS else {
       throw .usage("a --listen address other than loopback needs --http-certificate and --http-key")
     }
+    let keys = try IndexKeyFile(invocation, cluster: cluster, usesTLS: hasTLS)
+    settings.indexKeys = keys.keys
     guard keys.path != nil || address.isLoopback && settings.url == nil else {
-      throw .usage("serving other machines needs --index-keys: \(IndexKeyFile.notice)")
+      throw .usage("serving other machines needs --index-keys FILE: \(IndexKeyFile.notice)")
     }
     return settings
   }

@@ -114,7 +114,8 @@ enum SessionRevocationCommands {
     query.from = Instant(milliseconds: now.milliseconds - OpenIDSettings.lifetimeMax.milliseconds)
     var doubt: String = "the access log has no entry of that name in the last 12 hours"
     do {
-      let store = EncounterStore(client, secrets: try IndexKeyFile(invocation).keys)
+      let keys = try IndexKeyFile(invocation, cluster: try invocation.findCluster().cluster, usesTLS: client.usesTLS)
+      let store = EncounterStore(client, secrets: keys.keys)
       let timeout: Interval = try invocation.timeout()
       // Sessions start under `everybody`, which is quick to search. A provider's token may appear under any patient.
       for patient in [ResourceID(Access.everybody), nil] {

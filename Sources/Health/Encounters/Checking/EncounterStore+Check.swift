@@ -27,7 +27,6 @@ extension EncounterStore {
     from mark: CheckMark, settlingAs settler: Agent? = nil, timeout: Interval = .seconds(10),
     onStep: (CheckStep) -> Void = { _ in }
   ) async throws(EncounterError) -> CheckReport {
-    try await chooseKeys(timeout: timeout)
     var run = CheckRun(self, from: mark, settler: settler, timeout: timeout)
     return try await run.finish(onStep)
   }

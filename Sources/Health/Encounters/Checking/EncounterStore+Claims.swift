@@ -16,7 +16,6 @@ extension EncounterStore {
   public func releaseClaim(
     on number: PatientNumber, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> Bool {
-    try await chooseKeys(timeout: timeout)
     let code = secrets.code(of: number)
     let key = Keys.claim(ofNumber: code)
     let registry = store(of: number.scheme.registry)

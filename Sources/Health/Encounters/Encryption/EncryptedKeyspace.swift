@@ -32,7 +32,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
     -> Reply<ReadResult.Value>
   {
     do {
-      try await shared.chooseKeys(timeout: options.timeout)
+      try shared.requireKeys()
       let reply = try await answer(query, by: asking(check?.limit(options, for: nation) ?? options))
       if absence?.isAway == true { check?.noteAbsence(of: nation) }
       return Reply(reply.staleValue, origin: reply.origin)
@@ -45,7 +45,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
   public func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions)
     async throws(QuartetError) -> StaleReply<ReadResult.Value>
   {
-    try await shared.chooseKeys(timeout: options.timeout)
+    try shared.requireKeys()
     return try await answer(query) { (query) async throws(QuartetError) in
       try await store.readStale(query, within: bound, options: options)
     }
@@ -63,6 +63,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
     ReadResult.Value
   > {
     var reply = try await ask(query)
+    try shared.requireKeys(for: reply.origin)
     var opener = ResponseDecryptor(cipher: cipher, nation: nation, node: reply.node)
     var next: RangeQuery?
     switch (query, reply.staleValue) {
@@ -125,12 +126,11 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
       throw QuartetError(
         code: .unsupported, outcome: .notApplied, message: "a check may read stale data, so it must not write")
     }
-    var options = options
-    options.mayWriteReserved = true
-    try await shared.chooseKeys(timeout: options.timeout)
-    guard case .transaction(let transaction) = command else { return try await store.write(command, options: options) }
     let reading = ReadOptions(timeout: options.timeout)
-    if !cipher.knowsSeal { try await readSeal(reading) }
+    try await requireOwnFingerprint(reading)
+    guard case .transaction(let transaction) = command else {
+      return try await store.write(command, options: options.writingReserved)
+    }
     let isGuarded =
       !cipher.hasKeys || transaction.compares.count == Limits.transactionOperationsMax
       || transaction.compares.contains { $0.key == Keys.indexKeys }
@@ -138,17 +138,32 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
     // Make the write conditional on the key fingerprint row, and retry if that has changed. Otherwise a row could be
     // written with the old key after a key rotation has already scanned past it.
     while true {
-      if cipher.hasUnreadableFingerprint { try await readSeal(reading) }
       let seal = cipher.sealCompare
-      guard !cipher.hasUnreadableFingerprint else {
-        let message = "these keys cannot decrypt the key fingerprint of '\(nation)': use the current key file"
-        throw QuartetError(code: .wrongDataKeys, outcome: .notApplied, message: message)
-      }
       let reply = try await send(transaction, guardedBy: [seal], options)
       guard case .transaction(let result) = reply.value, !result.succeeded else { return reply }
       try await readSeal(reading)
       if cipher.sealCompare == seal { return reply }
+      try await requireOwnFingerprint(reading)
     }
+  }
+
+  /// Throws unless the keyspace has the fingerprint of these keys, or none yet. A condition in the transaction is not
+  /// enough: a transaction whose conditions fail is still in every node's Raft log, in the form that the wrong keys gave
+  /// it. A fingerprint that matches is read only once.
+  private func requireOwnFingerprint(_ options: ReadOptions) async throws(QuartetError) {
+    guard !cipher.hasOwnFingerprint else { return }
+    let stored = try await get([Keys.indexKeys], options: options).value[0]?.value?.bytes
+    guard let stored, stored != cipher.ownFingerprint.bytes else { return }
+    throw .wrongKeys(EncounterError.otherSeal(stored, in: nation).message)
+  }
+
+  /// Writes the fingerprint of these keys over another, if that row was last changed at `revision`.
+  func replaceFingerprint(of revision: Revision, _ options: WriteOptions) async throws(QuartetError) -> Bool {
+    let replacement = Transaction(
+      compares: [Compare(key: Keys.indexKeys, relation: .equal, target: .modRevision(revision))],
+      success: [.put(key: Keys.indexKeys, value: cipher.ownFingerprint, wantsPrevious: false)])
+    guard case .transaction(let result) = try await send(replacement, guardedBy: [], options).value else { return false }
+    return result.succeeded
   }
 
   func readSeal(_ options: ReadOptions) async throws(QuartetError) {
@@ -160,7 +175,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
   {
     var sent = cipher.encrypting(transaction)
     sent.compares += compares
-    var reply = try await store.write(.transaction(sent), options: options)
+    var reply = try await store.write(.transaction(sent), options: options.writingReserved)
     guard case .transaction(var result) = reply.value else { return reply }
     var opener = ResponseDecryptor(cipher: cipher, nation: nation, node: reply.node)
     for (place, operation) in (result.succeeded ? sent.success : sent.failure).enumerated() {
@@ -183,7 +198,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
 
 extension EncryptedKeyspace: ChangeSource where Store: ChangeSource {
   public func changes(_ query: ChangeQuery, options: ReadOptions) async throws(QuartetError) -> ChangeReply {
-    try await shared.chooseKeys(timeout: options.timeout)
+    try shared.requireKeys()
     var reply = try await store.changes(query, options: options)
     var opener = ResponseDecryptor(cipher: cipher, nation: nation, node: reply.origin.node)
     for rows in [\ChangePage.rows, \ChangePage.previous] where !query.keysOnly {
@@ -242,6 +257,14 @@ private struct ResponseDecryptor {
       value = error.standIn
       bad.append(DamagedRow(key, of: nation, fault: error, from: node))
     }
+  }
+}
+
+extension WriteOptions {
+  fileprivate var writingReserved: WriteOptions {
+    var options = self
+    options.mayWriteReserved = true
+    return options
   }
 }
 

@@ -31,8 +31,13 @@ package final class KeyspaceCipher: Sendable {
   private static let generationMax: Int = 16_384
 
   private let state: Mutex<State>
+  /// The plaintext of the key fingerprint row, if the keyspace is bound to this client's index keys.
+  let ownFingerprint: Value
 
-  package init(_ secrets: IndexKeys, of nation: Nation) { state = Mutex(State(rows: RowCipher(secrets, of: nation))) }
+  package init(_ secrets: IndexKeys, of nation: Nation) {
+    state = Mutex(State(rows: RowCipher(secrets, of: nation)))
+    ownFingerprint = Value(secrets.seal)
+  }
 
   package var rows: RowCipher { state.withLock { $0.rows } }
 
@@ -40,13 +45,11 @@ package final class KeyspaceCipher: Sendable {
   /// unaffected.
   func replace(_ rows: RowCipher) { state.withLock { $0.rows = rows } }
 
-  /// True if it is known how to store new values: either there are no data keys, or the key fingerprint has been read.
-  var knowsSeal: Bool { !hasKeys || state.withLock { $0.place != nil } }
+  /// True if the key fingerprint, as last read, could be decrypted and matched this client's index keys.
+  var hasOwnFingerprint: Bool { state.withLock { $0.seal?.plain == ownFingerprint.digest } }
   var hasKeys: Bool { rows.keys.newestKeyID != nil }
   /// The id of the key that encrypts new values, or zero if they are stored as plaintext.
   var currentKeyID: UInt32 { state.withLock { $0.rows.keys.forms[$0.place ?? 0].keyID } }
-
-  var hasUnreadableFingerprint: Bool { state.withLock { $0.seal?.plain == .zero } }
 
   /// A transaction condition that the key fingerprint row is unchanged since it was last seen.
   var sealCompare: Compare {
@@ -56,7 +59,6 @@ package final class KeyspaceCipher: Sendable {
 
   /// Updates the current key from the stored key fingerprint row. Pass nil if the keyspace has no such row.
   package func learn(seal stored: Value?) {
-    guard hasKeys else { return }
     // Update everything under one lock, so that no transaction combines the new fingerprint's digest with the old key
     // or key list.
     state.withLock { state in

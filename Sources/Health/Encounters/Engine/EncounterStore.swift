@@ -40,18 +40,18 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     self.init(Nation.allCases.map(keyspace), SharedByCopies(secrets, clock: clock))
   }
 
-  /// The same with the default keys. Over TLS those are the file that `QUARTET_INDEX_KEYS` names, unless the cluster is
-  /// bound to the development keys already. Otherwise they are the public development keys.
+  /// The same with the default keys. Without TLS, those are the public development keys. With TLS, they are the file that
+  /// `QUARTET_INDEX_KEYS` names, and requests fail if it names none.
   public init(clock: (@Sendable () -> Instant)? = nil, keyspace: (Nation) -> Store) {
     let stores = Nation.allCases.map(keyspace)
-    self.init(
-      stores, usesTLS: stores.contains { ($0 as? Keyspace)?.usesTLS == true },
-      keyFile: getenv(DefaultKeys.variable).map { String(cString: $0) }, clock: clock)
+    let usesTLS = stores.contains { ($0 as? Keyspace)?.usesTLS == true }
+    let name = getenv(IndexKeys.variable).map { String(cString: $0) }
+    self.init(stores, defaults: DefaultKeys(usesTLS: usesTLS, name: name), clock: clock)
   }
 
-  init(_ stores: [Store], usesTLS: Bool, keyFile: String?, clock: (@Sendable () -> Instant)?) {
-    let defaults = usesTLS ? keyFile?.unlessBlank.map { DefaultKeys(file: $0, for: stores) } : nil
-    self.init(stores, SharedByCopies(.development, orElse: defaults, warnsOfSealing: usesTLS, clock: clock))
+  init(_ stores: [Store], defaults: DefaultKeys, clock: (@Sendable () -> Instant)?) {
+    let secrets: IndexKeys = if case .named(let keys) = defaults { keys } else { .development }
+    self.init(stores, SharedByCopies(secrets, defaults: defaults, clock: clock))
   }
 
   private init(_ stores: [Store], _ shared: SharedByCopies) {
@@ -63,10 +63,9 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
 
   /// The same store over other keyspaces, which `wrap` makes of these.
   package func over<Other: KeyValueStore>(_ wrap: (Nation, Store) -> Other) -> EncounterStore<Other> {
-    let pending = shared.pendingKeys
     var other = EncounterStore<Other>(
       Nation.allCases.map { wrap($0, rawStore(of: $0)) },
-      SharedByCopies(secrets, orElse: pending, warnsOfSealing: shared.warnsOfSealing, clock: clock))
+      SharedByCopies(secrets, defaults: shared.defaults, clock: clock))
     other.longRows = longRows
     other.watchesAbsence = watchesAbsence
     other.damageReport = damageReport
@@ -101,11 +100,6 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
 
   /// Gives all copies of this store further data keys. The other keys must stay as they are.
   func replace(_ secrets: IndexKeys) { shared.replace(secrets) }
-
-  /// Makes ``secrets`` final. See ``SharedByCopies/chooseKeys(timeout:)``.
-  func chooseKeys(timeout: Interval) async throws(EncounterError) {
-    try await reading { () async throws(QuartetError) in try await shared.chooseKeys(timeout: timeout) }
-  }
 
   func rawStore(of nation: Nation) -> Store { stores[Int(nation.rawValue) - 1] }
 
@@ -169,9 +163,12 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     var request = request
     request.clusterTime = try await clusterTime(of: home, timeout: clock.rest)
     try requireHappened(request)
-    var unrecorded = try await reader.checkNumbers(steps, request)
+    // With keys that do not fit, even a read would send hashes of the patient's numbers, which the wrong keys may not hide.
+    let isOwn = store(of: home).cipher.hasOwnFingerprint
+    let mismatch = isOwn ? nil : try await sealMismatch(in: home, timeout: clock.rest)
+    var unrecorded = mismatch == nil ? try await reader.checkNumbers(steps, request) : []
     var performance = Performance(operation, as: request, home: home, secrets: secrets, recent: recent)
-    var demand = performance.start()
+    var demand = if let mismatch { performance.refuseUnlessRepeat(mismatch) } else { performance.start() }
     var advice: (any Advice)?
     var hasTriedToCommit = false
     func awaitAdvice() async -> Bool {
@@ -209,11 +206,6 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
         do {
           let reply = try await store(of: nation).transaction(transaction, options: request.options(within: left))
           times.learn(reply.origin, of: nation)
-          if shared.warnsOfSealing, reply.value.succeeded, secrets.seal == IndexKeys.development.seal,
-            IndexKeys.areSealed(by: .transaction(transaction))
-          {
-            unrecorded.append(.developmentKeys(in: nation))
-          }
           demand = performance.committed(reply.value, at: reply.revision)
         } catch {
           if error.stopsRequest, error.outcome == .notApplied { throw performance.stopped(by: EncounterError(reading: error)) }

@@ -39,8 +39,6 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let superseded = Code("superseded")
     /// A dispense was voided, but its prescription item had already ended and was not reopened.
     public static let notReopened = Code("not-reopened")
-    /// A cluster with TLS is bound to the public development keys.
-    public static let developmentKeys = Code("development-index-keys")
     /// An encounter was entered in error, but a prescription or booking may not have been cancelled, or the pharmacy
     /// was not told.
     public static let notWithdrawn = Code("not-withdrawn")

@@ -40,11 +40,8 @@ extension EncounterStore {
       _ = try? await sealRow(of: other, Deadline(clock.rest / 4))
       cipher.advance(to: secrets.data.place(ofKeyID: store(of: other).cipher.currentKeyID) ?? 0)
     }
-    let replacement = Transaction(
-      compares: [Compare(key: Keys.indexKeys, relation: .equal, target: .modRevision(row?.modRevision ?? .zero))],
-      success: [.put(key: Keys.indexKeys, value: Value(secrets.seal), wantsPrevious: false)])
-    let reply = try await store(of: nation).transaction(replacement, options: WriteOptions(timeout: clock.rest))
-    guard reply.value.succeeded else {
+    let options = WriteOptions(timeout: clock.rest)
+    guard try await store(of: nation).replaceFingerprint(of: row?.modRevision ?? .zero, options) else {
       throw EncounterError(.conflict, "the key fingerprint of '\(nation)' has changed meanwhile: repeat the command")
     }
     return true

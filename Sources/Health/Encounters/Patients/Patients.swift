@@ -126,7 +126,6 @@ extension EncounterStore {
     if let date = demographics.birthDate, !date.isEmpty, BirthDateText.iso(date) == nil {
       throw .invalid("demographics.birthDate", "the date of birth is not valid: write it as 1961-04-12")
     }
-    try await chooseKeys(timeout: timeout)
     let search = PatientSearch(demographics.spelled, secrets)
     guard search.isPossible else {
       throw .invalid("demographics", "give at least three of given name, family name, date of birth, gender and postcode")

@@ -18,7 +18,6 @@ extension EncounterStore {
     let clock = Deadline(timeout)
     let own = ResourceID(id, at: nation)
     if source == nil, let own, own.home != nil { return own }
-    try await chooseKeys(timeout: clock.rest)
     let range = Keys.records(of: secrets.code(ofID: id, type: type))
     let answers = try await everywhereInReach { (store) async throws(QuartetError) in
       try await store.range(RangeQuery(range: range, limit: 1_000), options: clock.reading).value.items

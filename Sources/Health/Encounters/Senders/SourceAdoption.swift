@@ -51,7 +51,6 @@ package struct SourceAdoption<Store: KeyValueStore>: Sendable {
   /// - Parameter isPlan: if true, nothing is written.
   package func run(system: some KeyValueStore, isPlan: Bool, progress: (Report) -> Void) async throws -> Report {
     try await system.requireAdministrator(to: "give a source to a caller", timeout: timeout)
-    try await store.chooseKeys(timeout: timeout)
     var adopter: String? = try await system.adopters(of: [source], timeout: timeout).first?.caller
     if let adopter, adopter != sender.caller, !isUndo {
       throw EncounterError(.conflict, "this source belongs to \(adopter): first take it from that caller with --undo")

@@ -34,7 +34,7 @@ final class DefaultKeyTests {
   }
 
   private func store(file: String?, usesTLS: Bool = true) -> EncounterStore<MemoryKeyspace> {
-    EncounterStore(ward.keyspaces, usesTLS: usesTLS, keyFile: file, clock: { Ward.now })
+    EncounterStore(ward.keyspaces, defaults: DefaultKeys(usesTLS: usesTLS, name: file), clock: { Ward.now })
   }
 
   @discardableResult
@@ -67,16 +67,30 @@ final class DefaultKeyTests {
     #expect(error?.code == .wrongIndexKeys && error?.message.contains("QUARTET_INDEX_KEYS") == true && encrypted == [])
     try await register(with: store(file: path))
     try write(digit: 2)
-    await #expect(throws: EncounterError.self) {
-      try await self.register(with: self.store(file: self.path), in: .wales)
+    let other = await #expect(throws: EncounterError.self) {
+      try await self.register(with: self.store(file: self.path))
     }
-    #expect(ward.keyspace(.wales).rows.isEmpty)
+    #expect(other?.code == .wrongIndexKeys && ward.rows("r/Patient/").count == 1)
   }
 
-  @Test("Without TLS, or on a cluster that has them already, it keeps the development keys, and sealing over TLS warns")
+  @Test("Without TLS it uses the development keys. With TLS it needs their name, even if the cluster has them")
   func development() async throws {
-    #expect(try await register(with: store(file: path, usesTLS: false)) == [])
-    for file in [path, path + "x"] { #expect(try await register(with: store(file: file)) == []) }
-    #expect(try await register(with: store(file: nil), in: .wales) == [.developmentKeys] && encrypted == [false])
+    #expect(try await register(with: store(file: path, usesTLS: false)) == [] && encrypted == [false])
+    let calls = ward.keyspaces.map(\.callCount)
+    let unnamed = await #expect(throws: EncounterError.self) { try await self.register(with: self.store(file: nil)) }
+    #expect(unnamed?.code == .wrongIndexKeys && unnamed?.message.contains(".development") == true)
+    #expect(ward.keyspaces.map(\.callCount) == calls)
+
+    let named = await #expect(throws: EncounterError.self) {
+      try await self.register(with: self.store(file: self.path))
+    }
+    #expect(named?.code == .wrongIndexKeys && ward.rows("r/Patient/").count == 1)
+    #expect(try await register(with: store(file: "development")) == [] && ward.rows("r/Patient/").count == 2)
+  }
+
+  @Test("A nation that pretends to have the development keys does not change the keys of the others")
+  func pretence() async throws {
+    ward.keyspace(.scotland).damage(IndexKeys.development.sealing)
+    #expect(try await register(with: store(file: path)) == [] && encrypted == [true])
   }
 }
