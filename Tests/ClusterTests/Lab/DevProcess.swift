@@ -39,7 +39,7 @@ final class DevProcess: Sendable {
     return try await Self.start(words, in: directory, port: port)
   }
 
-  private static func start(
+  static func start(
     _ words: [String], in directory: String, port: Int
   ) async throws -> DevProcess {
     guard let binary = Lab.binary else { throw LabFailure("no binary") }

@@ -167,11 +167,14 @@ final class LabCluster: Sendable {
     self.options = Mutex(options)
   }
 
+  /// The clusters in `Stored` have their addresses from this port on.
+  static let storedBasePort = 25_400
+
   /// A port below those that the system gives to outgoing connections, from which all ports of the nodes are free: a
   /// node that is down must find its own again.
   static func freeBasePort(nodes: Int) throws -> Int {
     for _ in 0..<200 {
-      let base = Int.random(in: 1_000...3_000) * 10
+      let base = Int.random(in: 1_000...2_500) * 10
       let ports = (0..<nodes).flatMap { position in (0..<3).map { base + 10 * position + $0 } }
       if ports.allSatisfy({ PlainSocket.isFree(UInt16($0)) }) { return base }
     }

@@ -5,11 +5,11 @@ import Testing
 @testable import QuartetServerSupport
 
 extension StoredBeforeTests {
-  /// `Stored/make` wrote the fixture with the last release, along with that release's answers to some commands.
+  /// `Stored/make` wrote each fixture with its release, along with that release's answers to some commands.
   @Test(
-    "The last release's data gives the same answers: as it was killed, and restored from its files or its backups",
-    .hangLimit, arguments: [nil, "--from-node killed", "backups --key backup.key"])
-  func lastRelease(restoredFrom sources: String?) async throws {
+    "A release's encrypted data gives the same answers: as it was killed, and restored from its files or its backups",
+    .hangLimit, arguments: ["0.7.0", "0.8.0"], [nil, "--from-node killed", "backups --key backup.key"])
+  func encrypted(release: String, restoredFrom sources: String?) async throws {
     let binary = try #require(Lab.binary)
     let directory = try TemporaryDirectory()
     func shell(_ script: String) async throws -> [UInt8] {
@@ -20,7 +20,7 @@ extension StoredBeforeTests {
       try #require(try await process.end() == 0, "\(script): \(LabFiles.text(of: name + ".err"))")
       return LabFiles.bytes(of: name + ".out")
     }
-    _ = try await shell("tar -xzf \(Self.folder)/last-release.tar.gz")
+    _ = try await shell("tar -xzf \(Self.folder)/\(release)/encrypted.tar.gz")
     _ = try await shell(sources.map { "\(binary) restore \($0) --into data" } ?? "mv killed data")
     let answers = try JSONValue(parsing: LabFiles.bytes(of: directory.path + "/answers.json")).array ?? []
     try #require(!answers.isEmpty)
