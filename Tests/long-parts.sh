@@ -46,5 +46,5 @@ part object-lock 'backups on a local S3 server with object lock, after an attack
   run_harness ObjectLock
 part reference 'the DocC catalogues of both libraries build without a broken link' \
   stage reference Tests/Reference/run
-part upgrade 'from each release back to 0.2.0, node by node and onto machines' \
+part upgrade 'from the last release, node by node and onto machines' \
   run_upgrades

@@ -40,7 +40,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The parts 'upgrade' and 'systemd' build releases from their commits.
+          # The parts 'upgrade' and 'systemd' build the last release from its commit.
           fetch-depth: 0
           persist-credentials: false
       - name: Let git read a checkout that another user owns

@@ -46,9 +46,10 @@ def sample(directory: Path) -> Sample:
 
 
 def summarise(report: Report, samples: list[Sample]) -> Figures:
-    if not report.get("kill") or report["calls"]["found"] != report["calls"]["acknowledged"]:
+    was_killed = report.get("fault") and not report["fault"]["problem"]
+    if not was_killed or report["calls"]["found"] != report["calls"]["acknowledged"]:
         raise MeasurementError("no supplier was killed, or an acknowledged call is missing")
-    length, fault = report["measured_seconds"], report["kill"]["at_ms"] / 1e3
+    length, fault = report["measured_seconds"], report["fault"]["at_ms"] / 1e3
     # The samples have another clock than the report. The fault, which both have seen, relates the two.
     after = next(now for then, now in pairwise(samples) if len(now.nodes) < len(then.nodes))
     origin, period = after.seconds - fault, length / 12

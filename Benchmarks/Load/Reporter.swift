@@ -49,7 +49,7 @@ enum Reporter {
   private static let state: Mutex<(soFar: (any Report)?, isPrinted: Bool)> = Mutex((nil, false))
 
   /// Sets the output destinations. Throws if a file is not writable, so that the user learns it before a long run.
-  static func prepare(_ options: RunOptions, isJSON: Bool, drawsPage: Bool) throws {
+  static func prepare(_ options: RunOptions, isJSON: Bool) throws {
     for case let path? in [options.report, options.chart, options.history] {
       guard !LocalFiles.isDirectory(path) else { throw FileProblem("write", path, code: EISDIR) }
       guard access(path.isEmpty || LocalFiles.exists(path) ? path : LocalFiles.directory(of: path), W_OK) == 0 else {
@@ -57,7 +57,7 @@ enum Reporter {
       }
     }
     destination.withLock {
-      $0 = OutputOptions(isJSON: isJSON, page: drawsPage ? options.report : nil, chart: options.chart)
+      $0 = OutputOptions(isJSON: isJSON, page: options.report, chart: options.chart)
     }
   }
 

@@ -76,7 +76,7 @@ struct StolenKey {
   static func sharesNotMet(_ cluster: QuartetCluster, _ client: QuartetClient) async throws -> Int {
     var met: Set<SharedResource> = []
     for address in cluster.addresses {
-      let uses = try await client.status(at: address).detail?.facts?.callers ?? []
+      let uses = try await client.status(at: address).facts.callers
       met.formUnion(uses.filter { $0.name == name }.flatMap(\.met))
     }
     return SharedResource.allCases.count - met.count

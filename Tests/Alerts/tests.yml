@@ -115,9 +115,9 @@ tests:
     input_series:
       - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x9}
       - {series: 'quartet_node_alive{job="q", instance="b"}', values: 1x5 0x3}
-      - {series: 'quartet_peer_connected{job="q", instance="a", peer="wales-1"}', values: 1 1 0 1 0x5}
-      - {series: 'quartet_peer_connected{job="q", instance="b", peer="wales-1"}', values: 1 1 0 1 0x5}
-      - {series: 'quartet_peer_connected{job="q", instance="a", peer="wales-2"}', values: 1x9}
+      - {series: 'quartet_peer_responding{job="q", instance="a", peer="wales-1"}', values: 1 1 0 1 0x5}
+      - {series: 'quartet_peer_responding{job="q", instance="b", peer="wales-1"}', values: 1 1 0 1 0x5}
+      - {series: 'quartet_peer_responding{job="q", instance="a", peer="wales-2"}', values: 1x9}
     promql_expr_test:
       - {expr: *firing, eval_time: 2m}
       - expr: *firing

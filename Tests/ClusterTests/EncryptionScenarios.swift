@@ -30,26 +30,10 @@ extension ClusterScenarios {
       let key = "\(dev.directory)/data/backup.key"
       #expect(try await dev.run("restore", "\(place)/backups", "--key", key, "--into", "\(place)/opened").code == 0)
       #expect(try await dev.run("kv", "get", "meta/index-keys").code == (encrypts ? 65 : 0))
-      #expect(try await isRefusedToOlderClient(at: dev.nodes[0].client) == encrypts)
       for folder in dev.nodes.map({ "\(dev.directory)/data/\($0.name)" }) + ["\(place)/opened"] {
         try LabFiles.write(secrets.joined(separator: "\n"), to: "\(place)/secrets")
         let isFound = (try? LabFiles.run("grep", "-rqaFf", "\(place)/secrets", folder)) != nil
         #expect(isFound != encrypts, "\(folder)")
-      }
-    }
-
-    /// Reads the key fingerprint over protocol 3, as version 0.3.0 does, and returns true if the node refuses.
-    private func isRefusedToOlderClient(at address: String) async throws -> Bool {
-      var writer = ByteWriter()
-      writer.raw(ConnectionPreamble(role: .client).encoded)
-      let read = ReadRequest(consistency: .linearizable, query: .rows(["meta/index-keys"], revision: .zero))
-      QuartetWire.Frame.append(
-        ClientRequest(number: 1, body: .hello(ClientHello(versions: 1...3, name: "old"))), to: &writer)
-      QuartetWire.Frame.append(ClientRequest(number: 2, body: .read(keyspace: "england", read)), to: &writer)
-      let connection = try RawConnection(to: address, as: nil, sending: writer.bytes)
-      return try await eventually("the node answers") {
-        let text = connection.record.text
-        return text.contains("upgrade this program") ? true : text.contains("meta/index-keys") ? false : nil
       }
     }
 
@@ -163,37 +147,6 @@ extension ClusterScenarios {
       let rotated = try await lab.quartet(words: verify + [keyFile("c", in: place).path, "--max-age", "1h"])
       #expect(rotated.code == 0 && rotated.text.contains("the former cluster"), "\(rotated.text)")
       #expect(try await lab.quartet(words: verify + [keyFile("b", in: place).path]).code == 1)
-    }
-
-    @Test("An older client gets a refusal in the place of encrypted values, and only of those")
-    func olderClients() throws {
-      let header = ReplyHeader(
-        keyspace: "wales", revision: .zero, node: "wales-1", nation: "wales", cluster: .zero, term: 1)
-      let encrypted = RowCipher(.encryptedDevelopment, of: .wales).stored([], at: "r/1", like: nil)
-      for value in [encrypted, "plain"] {
-        let row = StateRow(
-          revision: Revision(2), ordinal: 0, key: "r/1", value: value, createRevision: Revision(2), version: 1)
-        var page = ChangePage(through: Revision(2), compacted: .zero)
-        page.previous = [row]
-        let reads: [ReadResult.Value] = [
-          .range(RangeResult(items: [row.item()], more: false, count: 1)),
-          .history([HistoryItem(item: row.item(), isDeletion: false)], more: false),
-        ]
-        func applied(_ responses: OperationResult...) -> ClientReply.Body {
-          let result = CommandResult.transaction(TransactionResult(succeeded: true, responses: responses))
-          return .applied(result: result.bytes, logTime: .zero)
-        }
-        let found = OperationResult.range(RangeResult(items: [row.item()], more: false, count: 1))
-        var written = ClientReply(number: 1, header: header, body: applied(.put(previous: nil), found))
-        written.withholdEncryptedValues()
-        #expect(written.body == applied(.put(previous: nil), found))
-        let bodies = reads.map { ClientReply.Body.read(ReadResult(value: $0, staleness: nil)) }
-        for body in bodies + [.changes(page, nil), applied(found)] {
-          var reply = ClientReply(number: 1, header: header, body: body)
-          reply.withholdEncryptedValues()
-          #expect((reply.body == body) == !value.isEncrypted)
-        }
-      }
     }
   }
 }

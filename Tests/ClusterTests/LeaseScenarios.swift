@@ -55,7 +55,7 @@ extension ClusterScenarios {
         ).value.succeeded
       }
       let fence = Compare(key: "lock", relation: .equal, target: .createRevision(token))
-      try await wales.withLock("lock") { lock in
+      try await wales.holdingLock("lock") { lock in
         #expect(Clock.now() - begun >= .seconds(2) && lock.token > token)
         let (second, first) = (try await write("second", behind: lock.fence), try await write("first", behind: fence))
         #expect(second && !first)
@@ -69,7 +69,7 @@ extension ClusterScenarios {
       try await withThrowingTaskGroup(of: Void.self) { group in
         for _ in 0..<6 {
           group.addTask {
-            try await wales.withLock("turn", timeToLive: .seconds(30)) { _ in
+            try await wales.holdingLock("turn", timeToLive: .seconds(30)) { _ in
               let before = try await wales.get("count", options: patient)
               let marks = before.value?.value?.bytes ?? []
               if marks.count == 2 { try await lab.kill(lab.someLeader(of: "wales").node) }
@@ -163,11 +163,11 @@ extension ClusterScenarios {
     func ends() async throws {
       let store = MemoryKeyspace("wales")
       let error = await #expect(throws: QuartetError.self) {
-        try await store.withLock("lock") { _ in store.advance(by: .seconds(11)) }
+        try await store.holdingLock("lock") { _ in store.advance(by: .seconds(11)) }
       }
       #expect(error?.code == .lockLost)
       let written = await #expect(throws: QuartetError.self) {
-        try await store.withLock("lock") { _ = try await store.put($0.key, "second phase") }
+        try await store.holdingLock("lock") { _ = try await store.put($0.key, "second phase") }
       }
       #expect(written?.code == .lockKeyWritten && store.rows.isEmpty)
     }
@@ -176,7 +176,7 @@ extension ClusterScenarios {
     func broken() async throws {
       let store = MemoryKeyspace("wales")
       let error = await #expect(throws: QuartetError.self) {
-        try await store.withLock("lock") { lock in
+        try await store.holdingLock("lock") { lock in
           try await store.delete(lock.key)
           try await pass(.seconds(3_600))
         }

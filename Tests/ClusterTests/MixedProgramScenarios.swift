@@ -84,7 +84,7 @@ extension ClusterScenarios.FromRelease {
 }
 
 extension ClusterScenarios.FromRelease {
-  @Test("Its program works on a clear store, and on an encrypted one or says why not")
+  @Test("Its program works on a clear store, and on an encrypted one")
   func encryptedStore() async throws {
     let old = try #require(Lab.environment("QUARTET_RELEASED"))
     let place = try LabFiles.temporaryDirectory()
@@ -111,20 +111,12 @@ extension ClusterScenarios.FromRelease {
       }
 
       _ = try await store.encrypt(timeout: .hangLimit)
-      let knowsEncryption = !["0.2.0", "0.3.0"].contains(Lab.environment("QUARTET_RELEASED_VERSION"))
       for words in commands {
         // Without the key file, 'kv get' shows an encrypted value only as its stored bytes.
-        let (code, text) = try await run(knowsEncryption && words.hasPrefix("kv get") ? words + " --hex" : words)
-        let isRefused = code != 0 && text.contains("upgrade this program")
-        #expect(knowsEncryption ? code == 0 : isRefused, "\(words): \(text)")
+        let (code, text) = try await run(words.hasPrefix("kv get") ? words + " --hex" : words)
+        #expect(code == 0, "\(words): \(text)")
       }
       try await lab.does("encounters", "check")
-
-      guard Lab.environment("QUARTET_RELEASED_VERSION") == "0.3.0" else { return }
-      try await lab.untilCaughtUp()
-      try await lab.does("backup", "create")
-      let (code, text) = try await run("restore \(place)/backups --key \(place)/backup.key --into \(place)/opened")
-      #expect(code != 0 && text.contains("newer program"), "\(text)")
     }
   }
 }

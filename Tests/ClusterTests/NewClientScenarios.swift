@@ -33,7 +33,7 @@ extension ClusterScenarios {
           await lab.leader(of: "england")?.node == "scotland-1" ? true : nil
         }
         let overOpenConnection = try await lab.client.status(of: "england-1")
-        #expect(overOpenConnection.detail?.warnings.contains { $0.hasPrefix("cannot take new clients") } == true)
+        #expect(overOpenConnection.detail.warnings.contains { $0.hasPrefix("cannot take new clients") })
       }
     }
 

@@ -50,7 +50,7 @@ extension ClusterScenarios {
           "lacks a quorum in all keyspaces", "no known leader for keyspace wales"
         ) { lab.log("wales-1") }
         try await until(#"peer_responding{peer="scotland-1",peer_supplier="B"} 0"#) { try await metrics(http) }
-        let warnings = try #require(try await lab.awaitStatus("wales-1").detail?.warnings).joined()
+        let warnings = try await lab.awaitStatus("wales-1").detail.warnings.joined()
         #expect(warnings.contains("scotland-1 is connected but not responding") && !warnings.contains("as a client"))
         try await until("cannot reach node england-1", "is not ready") { LabFiles.text(of: serverLog) }
         try await until("serve_ready 0", #"nation_available{nation="wales"} 0"#) { try await metrics(address) }

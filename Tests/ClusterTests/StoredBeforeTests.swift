@@ -28,7 +28,9 @@ struct StoredBeforeTests {
   }
 
   private func expected(_ name: String, _ keyspace: String) -> Set<Row> {
-    let lines = LabFiles.text(of: Self.folder + "/0.1.0/one-node-rows.txt").split(separator: "\n").map { $0.split(separator: " ") }
+    let lines = LabFiles.text(of: Self.folder + "/0.1.0/one-node-rows.txt").split(separator: "\n").map {
+      $0.split(separator: " ")
+    }
     return Set(
       lines.filter { $0[0] == name && $0[1] == keyspace }.map { Row($0.dropFirst(2).map(String.init)) })
   }
@@ -45,7 +47,8 @@ struct StoredBeforeTests {
     }
     let binary = try #require(Lab.binary)
     // Restoring from the backup and from the old data directory must both give the same data.
-    try LabFiles.run("sh", "-c", "cd \(directory) && mkdir old && tar -xzf \(Self.folder)/0.1.0/one-node-\(name).tar.gz -C old")
+    try LabFiles.run(
+      "sh", "-c", "cd \(directory) && mkdir old && tar -xzf \(Self.folder)/0.1.0/one-node-\(name).tar.gz -C old")
     for sources in ["backups --key backup.key", "--from-node old/data"] {
       try LabFiles.run("sh", "-c", "cd \(directory) && rm -r data && \(binary) restore \(sources) --into data")
       try await Self.run(in: directory, settings: "") { client, _ in try await body(client) }

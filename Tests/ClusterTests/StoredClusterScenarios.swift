@@ -97,7 +97,7 @@ extension ClusterScenarios {
         let words = try #require(range.array).compactMap(\.string)
         let expected = try JSONValue(parsing: LabFiles.bytes(of: "\(dev.directory)/expected/\(words[2])"))
         let found = try await json(dev, "kv", "range", words[1], "--prefix", "--keyspace", words[0])
-        let isSame = try found["rows"] == #require(expected["rows"])
+        let isSame = found["rows"] != nil && found["rows"] == expected["rows"]
         #expect(isSame, "\(words)")
       }
     }

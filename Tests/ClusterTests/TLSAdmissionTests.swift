@@ -55,7 +55,7 @@ import Testing
 
     let hash = try Certificate.all(in: pki.person.certificate)[0].keyHash
     let rows = ControlCopy(revision: Revision(1_000_000), rows: [.init(key: Key("c/revoked/\(hash)"), value: [])])
-    func revision() async throws -> Revision? { try await client.status(at: own.client).detail?.controlRevision }
+    func revision() async throws -> Revision? { try await client.status(at: own.client).detail.controlRevision }
     func send(from name: String) async throws {
       var writer = ByteWriter()
       writer.raw(ConnectionPreamble(role: .peer).encoded)

@@ -271,7 +271,7 @@ extension ClusterScenarios {
     private func renewal(_ lab: LabCluster, _ pki: LabCertificates) async throws {
       func warns(_ words: String) async throws {
         _ = try await eventually("a warning with '\(words)'") {
-          await lab.status("wales-1")?.detail?.warnings.first { $0.contains(words) }
+          await lab.status("wales-1")?.detail.warnings.first { $0.contains(words) }
         }
       }
       try await lab.whileWriting {
@@ -374,7 +374,8 @@ extension ClusterScenarios {
     private func expectKeysAreNeverGuessed(on dev: DevProcess, _ client: QuartetClient) async throws {
       let opening = ["encounter", "open", "--service", "england/X26"]
       #expect(try await dev.run(words: opening).code == 0)
-      let certificate = try #require(try JSONValue(parsing: LabFiles.bytes(of: dev.clusterFile))["tls"]?["certificate"]?.string)
+      let certificate = try #require(
+        try JSONValue(parsing: LabFiles.bytes(of: dev.clusterFile))["tls"]?["certificate"]?.string)
       let byAddress = ["--cluster", dev.nodes[0].client, "--tls-certificate", certificate]
       for command in [opening, ["fhir", "export"]] {
         let refused = try await dev.run(words: command + byAddress)

@@ -7,86 +7,98 @@ import Testing
 @testable import QuartetServerSupport
 
 extension ClusterScenarios {
-  /// `Tests/run --long upgrade` runs these with the program of each release, from the last one back to 0.2.0.
+  /// `Tests/run --long upgrade` runs these with the program of the last release.
   @Suite(
     "From a release", .serialized,
     .enabled(if: Lab.environment("QUARTET_RELEASED") != nil, "runs in Tests/run --long upgrade"))
   struct FromRelease {
     private let released = Lab.environment("QUARTET_RELEASED") ?? ""
-    /// True if the release under test is 0.2.0, which has no key leases or watches.
-    private static let isAtLevelOne = Lab.environment("QUARTET_RELEASED_VERSION") == "0.2.0"
-    /// True if the release under test has feature level 4.
-    private static let hasEras = ["0.5.0", "0.6.0", "0.7.0"].contains(Lab.environment("QUARTET_RELEASED_VERSION"))
 
     @Test(
-      "Nodes of the last release are upgraded one by one under load and go back, and a lease and a watch last",
-      .enabled(if: !isAtLevelOne, "the release has no leases"))
-    func rollingWithLeases() async throws {
-      let version = try #require(Lab.environment("QUARTET_RELEASED_VERSION"))
-      try await LabCluster.with(LabCluster.Options(program: released)) { lab in
-        let clients = try HistoryClients(lab, native: 1, http: 1)
+      "Five nodes are upgraded one by one under load, with a rollback, and no write fails",
+      arguments: [5, 1] as [UInt16])
+    func rolling(level: UInt16) async throws {
+      try await LabCluster.with(LabCluster.Options(program: released, level: level)) { lab in
+        #expect(try await lab.does("cluster", "upgrade").contains("feature level \(level)."))
+        let clients = try HistoryClients(lab, native: 2, http: 0)
         let wales = lab.client.keyspace("wales")
-        let lease = try await wales.grantLease(.seconds(600))
-        let first = try await wales.put("leased", "before", lease: lease.id)
-        var watch = wales.watch("leased", after: first.revision).makeAsyncIterator()
+        let lease = level > 1 ? try await wales.grantLease(.seconds(600)) : nil
+        let first = try await wales.put("kept", "before", lease: lease?.id)
+        var watch = wales.watch("kept", after: first.revision).makeAsyncIterator()
 
         try await restart(lab.nodes.prefix(3), of: lab, with: nil)
         let table = try await lab.does("cluster", "upgrade").split(separator: "\n")
         #expect(table.count { $0.contains(Versions.program) } == 3, "\(table)")
-        #expect(table.count { $0.contains(version) } == 2, "\(table)")
-        let status = try await lab.quartet("cluster", "status").text
-        #expect(!status.contains("differ") && !status.contains("another node"), "\(status)")
-        if !Self.hasEras { try await lab.refuses("cluster", "drain", "wales-1", saying: "needs feature level 4") }
-        if version == "0.3.0" {
-          try await lab.refuses("role", "set", "bulk", "--sessions", "5", saying: "needs feature level 3")
+        // Each version leads each keyspace in turn, so that each writes entries after the other.
+        for leader in [lab.nodes[0], lab.nodes[4], lab.nodes[1]] {
+          for keyspace in LabCluster.keyspaces + ["system"] {
+            _ = try await eventually("\(leader.name) leads \(keyspace)") {
+              try await lab.quartet("cluster", "transfer", keyspace, leader.name).code == 0 ? true : nil
+            }
+            try await lab.client.keyspace(keyspace).put("app/leader", leader.name)
+          }
         }
+        try await awaitEra(lab)
         try await restart(lab.nodes.prefix(3), of: lab, with: released)
+        try LabFiles.run(released, "cluster", "verify", "--cluster", lab.clusterFile)
         try await restart(lab.nodes, of: lab, with: nil)
-        let finished = try await lab.does("cluster", "upgrade", "--finish")
-        #expect(finished.contains("level \(Versions.featureLevel)" + (version == "0.7.0" ? ", the highest" : " now")))
+        #expect(try await lab.does("cluster", "upgrade", "--finish").contains("level 5, the highest"))
 
-        try await lease.renew()
-        #expect(try await wales.get("leased").value?.modRevision == first.revision)
-        let second = try await wales.put("leased", "after", lease: lease.id)
+        try await lease?.renew()
+        #expect(try await wales.get("kept").value?.modRevision == first.revision)
+        let second = try await wales.put("kept", "after")
         var watched: [Revision] = []
         while watched.isEmpty, let update = try await watch.next() {
           watched = update.changes.map(\.item.modRevision)
         }
         #expect(watched == [second.revision])
+        #expect(try await wales.history("kept").value.items.map { $0.stamp != nil } == [true, level > 1])
 
-        try LabFiles.run(released, "kv", "history", "leased", "--keyspace", "wales", "--cluster", lab.clusterFile)
-        let judgement = try await HistoryJudgement.of(try await clients.stop(), through: lab.client)
+        try LabFiles.run(released, "kv", "history", "kept", "--keyspace", "wales", "--cluster", lab.clusterFile)
+        let records = try await clients.stop()
+        let judgement = try await HistoryJudgement.of(records, through: lab.client)
+        Lab.report("upgrade from level \(level): \(judgement.summary)", records.map(\.latency))
         #expect(judgement.isGood && judgement.acknowledged > 0, "\(judgement.summary)")
+        #expect(Set(records.map(\.failure)) == [""])
         try await lab.does("cluster", "verify")
+        for node in lab.nodes { #expect(!lab.log(node.name).contains("left service")) }
       }
     }
 
-    @Test(
-      "Copies from before the upgrade cannot win, and the release's commands begin eras",
-      .enabled(if: !isAtLevelOne && !hasEras, "is for releases at feature level 2 or 3"))
+    @Test("Copies from before the cluster had eras cannot win, although they run the new program")
     func eras() async throws {
-      try await LabCluster.with(LabCluster.Options(program: released)) { lab in
+      try await LabCluster.with(LabCluster.Options(program: released, level: 1)) { lab in
         try await Rivals().backUpAndGrow(lab)
+        #expect(try await lab.quartet("cluster", "status").text.contains("the upgrade is not finished"))
         try await restart(lab.nodes, of: lab, with: nil)
-        #expect(try await lab.does("cluster", "status").contains("the upgrade is not finished"))
-        try await lab.does("cluster", "upgrade", "--finish")
+        try await awaitEra(lab)
         #expect(try await !lab.does("cluster", "status").contains("the upgrade is not finished"))
         try await Rivals().splitAndReunite(lab)
 
         try await lab.untilWriting()
+        let era = Term(try await lab.client.keyspace("wales").put("era", "x").origin.term).era
         try LabFiles.run(
           released, "cluster", "remove", "wales-1", "--accept-loss-of", "supplier A, supplier B, nation england",
           "--cluster", lab.clusterFile)
         for keyspace in LabCluster.keyspaces {
-          #expect(Term(try await lab.client.keyspace(keyspace).put("era", "x").origin.term).era == 2)
-          try LabFiles.run(released, "kv", "put", "era", "y", "--keyspace", keyspace, "--cluster", lab.clusterFile)
+          #expect(Term(try await lab.client.keyspace(keyspace).put("era", "y").origin.term).era == era + 1)
         }
       }
     }
 
-    @Test("Old and new nodes agree on every digest after costly transactions, whichever leads")
-    func costlyTransactions() async throws {
-      try await LabCluster.with(LabCluster.Options(program: released).onThreeNodes) { lab in
+    private func awaitEra(_ lab: LabCluster) async throws {
+      for keyspace in LabCluster.keyspaces + ["system"] {
+        _ = try await eventually("\(keyspace) is in an era") {
+          Term(try await lab.client.keyspace(keyspace).put("app/era", "x").origin.term).era > 0 ? true : nil
+        }
+      }
+    }
+
+    @Test(
+      "Old and new nodes agree on every digest after costly transactions, whichever leads",
+      arguments: [5, 1] as [UInt16])
+    func costlyTransactions(level: UInt16) async throws {
+      try await LabCluster.with(LabCluster.Options(program: released, level: level).onThreeNodes) { lab in
         try await restart(lab.nodes.prefix(2), of: lab, with: nil)
         let wales = lab.client.keyspace("wales")
         try await lab.put(12_000, in: "wales") { (Key("k/\($0)"), [1]) }
@@ -133,54 +145,6 @@ extension ClusterScenarios {
         #expect(try await lab.stop(node.name) == 0)
         try lab.start(node.name)
         try await lab.untilCaughtUp()
-      }
-    }
-
-    @Test(
-      "Nodes are upgraded one by one under load, and go back before the upgrade is finished",
-      .enabled(if: isAtLevelOne, "is for release 0.2.0"))
-    func rolling() async throws {
-      try await LabCluster.with(LabCluster.Options(program: released)) { lab in
-        let clients = try HistoryClients(lab, native: 1, http: 1)
-        // The leader runs 0.2.0, which checks no feature level, so the command itself must refuse.
-        try await lab.refuses("grant", "a/person/x", "administrator", saying: "needs feature level 2")
-        try await restart(lab.nodes.prefix(3), of: lab, with: nil)
-        let table = try await lab.does("cluster", "upgrade").split(separator: "\n")
-        #expect(table.count { $0.contains(Versions.program) } == 3, "\(table)")
-        try await lab.does("cluster", "status")
-        try await lab.refuses("cluster", "upgrade", "--finish", saying: "upgrade")
-        try await lab.refuses("grant", "a/person/x", "administrator", saying: "needs feature level 2")
-        try await restart(lab.nodes.prefix(3), of: lab, with: released)
-        var watch = lab.client.keyspace("wales").watch("level", after: Revision(1)).makeAsyncIterator()
-        #expect(await #expect(throws: QuartetError.self) { try await watch.next() }?.code == .unsupported)
-        #expect(
-          await #expect(throws: QuartetError.self) { try await lab.client.keyspace("wales").grantLease(.seconds(60)) }?
-            .code == .unsupported)
-        try await restart(lab.nodes, of: lab, with: nil)
-        let wales = lab.client.keyspace("wales")
-        try await wales.put("level", "1")
-        #expect(
-          await #expect(throws: QuartetError.self) { try await wales.grantLease(.seconds(60)) }?.code == .unsupported)
-        #expect(try await lab.does("cluster", "upgrade", "--finish").contains("level \(Versions.featureLevel) now"))
-        _ = try await eventually("a write is stamped") {
-          try await wales.put("level", "2")
-          return try await wales.history("level").value.items.first?.stamp
-        }
-        #expect(try await wales.history("level").value.items.last?.stamp == nil)
-        try await wales.put("level", "3", lease: wales.grantLease(.seconds(600)).id)
-        try LabFiles.run(released, "kv", "get", "level", "--keyspace", "wales", "--cluster", lab.clusterFile)
-        try LabFiles.run(released, "kv", "history", "level", "--keyspace", "wales", "--cluster", lab.clusterFile)
-        let judgement = try await HistoryJudgement.of(try await clients.stop(), through: lab.client)
-        #expect(judgement.isGood && judgement.acknowledged > 0, "\(judgement.summary)")
-        try await lab.does("cluster", "verify")
-        #expect(try await lab.stop("wales-1") == 0)
-        lab.setProgram(released)
-        try lab.start("wales-1")
-        #expect(try await lab.end(of: "wales-1") != 0)
-        lab.setProgram(nil)
-        try lab.start("wales-1")
-        try await lab.untilCaughtUp()
-        #expect(try await lab.awaitStatus("wales-1").groups.allSatisfy { $0.rebuilds == 0 } == true)
       }
     }
 

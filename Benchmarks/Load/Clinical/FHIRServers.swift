@@ -46,13 +46,15 @@ struct FHIRServers: Sendable {
   }
 
   private static func readTokens(_ path: String) throws -> [String] {
-    let text: String
+    let bytes: [UInt8]
     do {
-      text = TypedText.decode(try LocalFiles.contents(of: path, limit: 1 << 20))
+      bytes = try LocalFiles.contents(of: path, limit: 1 << 20)
     } catch {
       // The error does not quote the path, because users may pass the token itself by mistake.
       throw Problem("cannot read the file given by --token-file: \(SystemText.error(error.code))")
     }
+    let text: String
+    do { text = try TypedText.decode(bytes) } catch { throw Problem("--token-file: \(error)") }
     let lines: [[Substring]] = text.split(whereSeparator: \.isNewline).map { $0.split(whereSeparator: \.isWhitespace) }
     let tokens: [String] = lines.joined().map(String.init)
     guard !tokens.isEmpty, lines.allSatisfy({ $0.count <= 1 }),

@@ -108,8 +108,6 @@ public struct CallFailure: Error, Hashable, Sendable {
   public var message: String
   /// The node whose words these are; empty for the client's own.
   public var node: String
-  /// A restore has undone the request.
-  package var isUndone = false
   /// Why the one node that the call was for took no connection. It is nil if that node may only be slow.
   package var turnedAway: String?
   /// Client and nodes do not accept each other's certificates, so no grant would help.

@@ -198,7 +198,7 @@ extension ClientMachine {
     _ node: Int, _ reply: ClientReply, at now: Moment, into effects: inout [ClientEffect]
   ) {
     guard nodes[node].state == .greeting else { return }
-    guard case .hello(let version) = reply.body else {
+    guard case .hello = reply.body else {
       var reason = "the server did not answer in Quartet's client protocol"
       if case .failed(let failure) = reply.body { reason = failure.message }
       // What the two programs disagree about will not change soon.
@@ -209,14 +209,13 @@ extension ClientMachine {
       return drop(node, reason, at: now, into: &effects)
     }
     guard nodes[node].relay == nil else {
-      return greetedThroughRelay(node, by: reply.header.node, version: version, at: now, into: &effects)
+      return greetedThroughRelay(node, by: reply.header.node, at: now, into: &effects)
     }
     // Addresses are given out again: the node has left this one, and whoever is here now has an entry or gets one.
     if !nodes[node].name.isEmpty, nodes[node].name != reply.header.node, nodes[node].leaveAddress() {
       return drop(node, "another node now answers at its address", at: now, into: &effects)
     }
     nodes[node].state = .ready
-    nodes[node].version = version
     nodes[node].failures = 0
     nodes[node].hasFailedHandshake = false
     nodes[node].isOfRefusedSupplier = false

@@ -194,7 +194,7 @@ extension ClientMachine {
       guard calls[id]!.live == 0 else { return }
       if isPinned { return backOff(id, at: now) }
       dispatch(id, at: now, into: &effects)
-    case .overloaded:
+    case .overloaded, .overRate:
       calls[id]!.overloads += 1
       guard calls[id]!.live == 0 else { return }
       guard calls[id]!.overloads <= Self.overloadsMax else { return finish(id, heard, at: now, into: &effects) }

@@ -139,7 +139,7 @@ extension ClientMachine {
       // Where nobody is known to lead it waits for whoever will: the first word of a leader lets all go.
       let isSent = !hint.isEmpty || routes[slot].leader == nil || request.sentAt < routes[slot].believedSince
       repeatWrite(id, heard, atOnce: isSent, at: now, into: &effects)
-    case .overloaded where failure.isOverRate:
+    case .overRate:
       // A server's callers share its session, so one that is over its share must not keep places in it.
       guard case .write(_, let write) = call.body, !write.actor.isAuthenticated,
         // A try that is under way at the deadline would leave the outcome unknown.
@@ -155,8 +155,7 @@ extension ClientMachine {
     default:
       // Refusals of the log under a session are remembered there: every copy meets the same one (Model, `evaluate`).
       let isFinal = [.compacted, .futureRevision, .requestReused, .tooLarge].contains(failure.code)
-      if isFinal, call.naming == .session || failure.isUndone { heard.outcome = failure.outcome }
-      heard.isUndone = failure.isUndone
+      if isFinal && call.naming == .session || failure.code == .undone { heard.outcome = failure.outcome }
       finish(id, heard, at: now, into: &effects)
     }
   }

@@ -46,8 +46,6 @@ struct KnownNode: Sendable {
   var hasFailedHandshake = false
   /// A map has said that it is working through a queue of handshakes, which holds until then.
   var busyUntil = Moment.zero
-  /// The protocol version of the present connection.
-  var version: UInt16 = 1
   /// The present attempt, unless `down`.
   var link = LinkID(0)
   /// In a row, without a greeting answered in between.

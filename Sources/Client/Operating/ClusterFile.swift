@@ -60,7 +60,9 @@ package struct ClusterFile: Hashable, Sendable {
 
   /// Reads what ``bytes`` writes, or a topology file.
   package init(parsing bytes: [UInt8]) throws(OperatingError) {
-    guard TypedText.decode(bytes).unicodeScalars.first(where: { !TypedText.isBlank($0) }) == "{" else {
+    let text: String
+    do { text = try TypedText.decode(bytes) } catch { throw .badData("\(error)") }
+    guard text.unicodeScalars.first(where: { !TypedText.isBlank($0) }) == "{" else {
       guard !SettingsDocument(parsing: bytes).isOfNode else {
         throw .badData("it has the settings of one node. Give a cluster.json, a topology file, or the node's client address as HOST:PORT")
       }

@@ -90,11 +90,11 @@ public struct ClusterFounder: Sendable {
   /// The feature level that every founder can apply.
   private func lowestLevel(_ client: QuartetClient) async throws(QuartetError) -> UInt16 {
     var lowest = UInt16.max
-    for node in nodes { lowest = min(lowest, try await client.status(from: node).detail?.featureLevel ?? 1) }
+    for node in nodes { lowest = min(lowest, try await client.status(from: node).detail.featureLevel) }
     return lowest
   }
 
-  private func fresh(_ identities: [NodeIdentity], level: UInt16) throws(QuartetError) -> Genesis {
+  func fresh(_ identities: [NodeIdentity], level: UInt16) throws(QuartetError) -> Genesis {
     var members: [Member] = []
     for (position, identity) in identities.enumerated() {
       guard let node = NodeID(identity.node), let nation = Nation(identity.nation) else {

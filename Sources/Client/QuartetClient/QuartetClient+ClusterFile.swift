@@ -28,9 +28,10 @@ package struct ClusterFileError: Error, CustomStringConvertible {
 }
 
 extension JSONValue {
-  /// Reads a `cluster.json`, which a person may have edited and saved in another encoding.
+  /// Reads a `cluster.json`, which a person may have edited.
   package init(clusterFile bytes: [UInt8]) throws(ClusterFileError) {
-    let text = Array(TypedText.decode(bytes).utf8)
+    let text: [UInt8]
+    do { text = Array(try TypedText.decode(bytes).utf8) } catch { throw ClusterFileError(description: "\(error)") }
     do {
       try self.init(parsing: text)
     } catch {

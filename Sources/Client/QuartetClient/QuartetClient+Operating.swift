@@ -7,7 +7,7 @@ package import QuartetWire
 extension QuartetClient {
   /// Returns the next page of a keyspace's changes from its leader. The page ends on a revision boundary.
   ///
-  /// - Throws: `compacted` if changes after `query.after` may be gone; `unsupported` if the leader is an older node.
+  /// - Throws: `compacted` if changes after `query.after` may be gone.
   package func changes(of keyspace: String, _ query: ChangeQuery) async throws(QuartetError) -> Reply<ChangePage> {
     var query = query
     var whole = ChangePage(through: query.after, compacted: .zero)

@@ -41,7 +41,7 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
     /// It was applied, by an earlier try, and its result was too long to be remembered; `revision` says where.
     public static let resultNotKept = Code("resultNotKept")
     /// The request was applied, and a restore has undone it. It never runs again under this id.
-    public static let undone = Code("undone")
+    public static let undone = Code(.undone)
     /// The lease has ended, or belongs to another caller. Nothing was done.
     public static let leaseNotFound = Code("leaseNotFound")
     /// The lock may have passed to another holder while its body ran.
@@ -65,7 +65,7 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
     public static let clusterReplaced = Code("clusterReplaced")
 
     /// The name of a node's own reason.
-    public init(_ code: FailureCode) { name = "\(code)" }
+    public init(_ code: FailureCode) { name = "\(code == .overRate ? .overloaded : code)" }
 
     /// As nodes name the state machine's refusals.
     package init(refusal: CommandRefusal) {
@@ -135,7 +135,7 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
 
   init(_ failure: CallFailure) {
     self.init(
-      code: failure.isClusterReplaced ? .clusterReplaced : failure.isUndone ? .undone : Code(failure.code),
+      code: failure.isClusterReplaced ? .clusterReplaced : Code(failure.code),
       outcome: failure.outcome, message: failure.message,
       node: failure.node.isEmpty ? nil : failure.node)
     turnedAway = failure.turnedAway

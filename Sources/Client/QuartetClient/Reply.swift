@@ -73,8 +73,8 @@ public struct Origin: Hashable, Sendable {
   public var nation: String
   public var cluster: Identifier
   public var term: UInt64
-  /// The cluster's time when the node answered: what claims and leases go by, whatever this machine's clock shows. nil from a node
-  /// of an earlier version.
+  /// The cluster's time when the node answered: what claims and leases go by, whatever this machine's clock shows. A
+  /// `MemoryKeyspace` may report none.
   public var clusterTime: WallTime?
   package var isOverTLS = false
 

@@ -1,4 +1,6 @@
 /// A date in the Gregorian calendar, from the year 1 on, without a time of day or a time zone.
+///
+/// It does its own arithmetic, because `gmtime_r` and `timegm` are slower, and count leap seconds if `$TZ` says so.
 package struct CivilDate: Hashable, Sendable, CustomStringConvertible {
   package let year: Int
   package let month: Int

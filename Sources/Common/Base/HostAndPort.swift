@@ -1,3 +1,5 @@
+import Glibc
+
 /// A parsed TCP address, such as `10.1.3.2:7400`, `[fd00::2]:7400` or `wales-1.example:7400`.
 ///
 /// Settings, commands and sockets all use this parser, so any address that a settings file accepts can also be dialled.
@@ -45,28 +47,19 @@ package struct HostAndPort: Hashable, Sendable {
     let hyphen = UInt8(ascii: "-")
     return labels.allSatisfy { label in
       (1...63).contains(label.count) && label.first != hyphen && label.last != hyphen
-        && label.allSatisfy { isDigit($0) || isLetter($0, amongFirst: 26) || $0 == hyphen || $0 == UInt8(ascii: "_") }
+        && label.allSatisfy { isDigit($0) || isLetter($0) || $0 == hyphen || $0 == UInt8(ascii: "_") }
     }
   }
 
-  private static func isIPv4(_ host: String) -> Bool {
-    let parts = host.split(separator: ".", omittingEmptySubsequences: false)
-    return parts.count == 4 && parts.allSatisfy { part in UInt8(part).map { "\($0)" == part } ?? false }
-  }
+  private static func isIPv4(_ host: String) -> Bool { isAddress(host, of: AF_INET) }
+  private static func isIPv6(_ host: String) -> Bool { isAddress(host, of: AF_INET6) }
 
-  private static func isIPv6(_ host: String) -> Bool {
-    var groups = host.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
-    if let last = groups.last, isIPv4(last) { groups.replaceSubrange((groups.count - 1)..., with: ["0", "0"]) }
-    // After the split, `::` shows as one empty group, or as two at either end of the text. Drop the extra one.
-    if host.hasPrefix("::") { groups.removeFirst() } else if host.hasPrefix(":") { return false }
-    if host.hasSuffix("::") { groups.removeLast() } else if host.hasSuffix(":") { return false }
-    let gaps = groups.count(where: \.isEmpty)
-    return (gaps == 1 && groups.count <= 8 && !host.isEmpty || gaps == 0 && groups.count == 8)
-      && groups.allSatisfy { $0.utf8.count <= 4 && $0.utf8.allSatisfy { isDigit($0) || isLetter($0, amongFirst: 6) } }
+  private static func isAddress(_ host: String, of family: Int32) -> Bool {
+    var address = in6_addr()
+    // C would end the text at a zero byte.
+    return !host.utf8.contains(0) && inet_pton(family, host, &address) == 1
   }
 
   private static func isDigit(_ byte: UInt8) -> Bool { byte &- UInt8(ascii: "0") < 10 }
-  private static func isLetter(_ byte: UInt8, amongFirst count: UInt8) -> Bool {
-    (byte | 0x20) &- UInt8(ascii: "a") < count
-  }
+  private static func isLetter(_ byte: UInt8) -> Bool { (byte | 0x20) &- UInt8(ascii: "a") < 26 }
 }

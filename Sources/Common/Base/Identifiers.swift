@@ -149,7 +149,7 @@ public struct Identifier: Hashable, Comparable, Sendable, CustomStringConvertibl
   public var hex: String { hexText(high) + hexText(low) }
 }
 
-func hexDigit(_ byte: UInt8) -> UInt8? {
+package func hexDigit(_ byte: UInt8) -> UInt8? {
   switch byte {
   case 0x30...0x39: byte - 0x30
   case 0x61...0x66: byte - 0x61 + 10

@@ -2,7 +2,7 @@
 public struct HTTPHeaders: Hashable, Sendable, ExpressibleByDictionaryLiteral {
   public struct Field: Hashable, Sendable {
     public let name: String
-    /// What came from outside and is not UTF-8 is read as Latin-1, which older programs send.
+    /// What came from outside and is not UTF-8 is read as Latin-1, which Python sends.
     public let value: String
     /// The value as it came, where that is not UTF-8: sent back, it leaves as it came.
     let original: [UInt8]?
@@ -12,9 +12,6 @@ public struct HTTPHeaders: Hashable, Sendable, ExpressibleByDictionaryLiteral {
       self.value = value
       self.original = original
     }
-
-    /// False of bytes that are text in neither: at 0x80 to 0x9F Latin-1 has control characters only.
-    public var isText: Bool { !(original?.contains { (0x80...0x9F).contains($0) } ?? false) }
   }
 
   public private(set) var fields: [Field] = []

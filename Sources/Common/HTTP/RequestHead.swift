@@ -166,9 +166,7 @@ func readFields(
 private func field(_ name: String, _ bytes: Span<UInt8>, _ value: Range<Int>) -> HTTPHeaders.Field {
   if let text = bytes.validText(value) { return HTTPHeaders.Field(name: name, value: text) }
   let original = value.map { bytes[$0] }
-  var text = ""
-  for byte in original { text.unicodeScalars.append(Unicode.Scalar(byte)) }
-  return HTTPHeaders.Field(name: name, value: text, original: original)
+  return HTTPHeaders.Field(name: name, value: TypedText.latin1(original), original: original)
 }
 
 /// Cuts bytes of which every line ends with CR LF into lines.

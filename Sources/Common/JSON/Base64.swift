@@ -1,3 +1,5 @@
+import FoundationEssentials
+
 /// Bytes as text by RFC 4648: writes the standard alphabet with padding, reads that and the URL-safe one.
 public enum Base64 {
   private static let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
@@ -12,25 +14,7 @@ public enum Base64 {
   }()
 
   /// RFC 4648 §4, padded, without line breaks.
-  public static func encode(_ bytes: [UInt8]) -> String {
-    let alphabet = alphabet
-    var text: [UInt8] = []
-    text.reserveCapacity((bytes.count + 2) / 3 * 4)
-    var position = 0
-    while position < bytes.count {
-      let left = bytes.count - position
-      let group =
-        UInt32(bytes[position]) << 16
-        | (left > 1 ? UInt32(bytes[position + 1]) << 8 : 0)
-        | (left > 2 ? UInt32(bytes[position + 2]) : 0)
-      text.append(alphabet[Int(group >> 18)])
-      text.append(alphabet[Int(group >> 12 & 63)])
-      text.append(left > 1 ? alphabet[Int(group >> 6 & 63)] : UInt8(ascii: "="))
-      text.append(left > 2 ? alphabet[Int(group & 63)] : UInt8(ascii: "="))
-      position += 3
-    }
-    return String(decoding: text, as: UTF8.self)
-  }
+  public static func encode(_ bytes: [UInt8]) -> String { Data(bytes).base64EncodedString() }
 
   /// Returns nil unless `text` is padded to a multiple of 4, has no other characters, and its unused bits are 0:
   /// so each text has one meaning, and each array of bytes one text in each alphabet.

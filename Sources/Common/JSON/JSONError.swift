@@ -40,7 +40,7 @@ public struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
       case .badEscape: "the escape in the string is unknown"
       case .loneSurrogate: "the string has half of a surrogate pair"
       case .controlCharacter: "the string has a control character that is not escaped"
-      case .badUTF8: "the string is not valid UTF-8"
+      case .badUTF8: "the text is not UTF-8: save it as UTF-8"
       case .duplicateMember: "the object has two fields with the same name"
       }
     }

@@ -11,6 +11,11 @@ extension JSONValue {
     try self.init(parsing: Array(text.utf8), limits: limits)
   }
 
+  /// Parses a file that a person may have saved, and that may therefore begin with a byte order mark.
+  package init(file bytes: [UInt8], limits: JSONLimits = JSONLimits()) throws(JSONError) {
+    try self.init(parsing: bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? Array(bytes.dropFirst(3)) : bytes, limits: limits)
+  }
+
   /// Parses one or more values that follow each other. The limits hold for all of them together.
   package static func sequence(parsing bytes: [UInt8], limits: JSONLimits) throws(JSONError) -> [JSONValue] {
     var parser = JSONParser(bytes: bytes, limits: limits)
@@ -57,7 +62,10 @@ struct JSONParser {
   }
 
   private func error(_ reason: JSONError.Reason, at offset: Int? = nil) -> JSONError {
-    JSONError(reason, at: offset ?? position, of: bytes)
+    let offset = offset ?? position
+    // In UTF-16, one of these bytes comes first or second. The syntax error would not help a user to find that cause.
+    let isOtherEncoding = offset < min(2, bytes.count) && [0x00, 0xFE, 0xFF].contains(bytes[offset])
+    return JSONError(isOtherEncoding && reason != .controlCharacter ? .badUTF8 : reason, at: offset, of: bytes)
   }
 
   private mutating func skipSpace() {

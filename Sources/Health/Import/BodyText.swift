@@ -1,4 +1,4 @@
-/// Decodes an HTTP request body, accepting the same compression and encodings as imported files.
+/// Decodes an HTTP request body, accepting the same compression as imported files.
 package enum BodyText {
   private final class InMemoryInput: ImportInput, ImportStream {
     let name: String = "the body"
@@ -11,7 +11,7 @@ package enum BodyText {
     func next() -> [UInt8]? { bytes.take() }
   }
 
-  /// Decompresses gzip, converts UTF-16 and drops a byte order mark.
+  /// Decompresses gzip and drops a byte order mark.
   ///
   /// - Returns: nil as soon as the text has more than `bytesMax` bytes.
   package static func utf8(_ body: [UInt8], bytesMax: Int) throws(ImportError) -> [UInt8]? {

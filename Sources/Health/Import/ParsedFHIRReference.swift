@@ -1,5 +1,6 @@
 import QuartetEncounters
 import QuartetFHIR
+import QuartetHTTP
 
 /// A parsed FHIR R4 reference (hl7.org/fhir/R4/references.html).
 package enum ParsedFHIRReference: Hashable {
@@ -65,19 +66,6 @@ package enum ParsedFHIRReference: Hashable {
       ? condition : String(condition.dropFirst(start.count + 1))
   }
 
-  /// Decodes percent-encoding.
-  static func plain(_ text: some StringProtocol) -> String {
-    var bytes: [UInt8] = []
-    var rest = Array(text.utf8)[...]
-    while let byte = rest.popFirst() {
-      let digits = String(decoding: rest.prefix(2), as: UTF8.self)
-      if byte == UInt8(ascii: "%"), digits.utf8.count == 2, let value = UInt8(digits, radix: 16) {
-        bytes.append(value)
-        rest = rest.dropFirst(2)
-      } else {
-        bytes.append(byte)
-      }
-    }
-    return String(decoding: bytes, as: UTF8.self)
-  }
+  /// Decodes percent-encoding. Text that is not validly encoded, such as `100%`, stands for itself.
+  static func plain(_ text: some StringProtocol) -> String { PercentEncoding.decode(String(text)) ?? String(text) }
 }

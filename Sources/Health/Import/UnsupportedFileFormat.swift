@@ -1,3 +1,5 @@
+import QuartetBase
+
 /// Recognises files that are not FHIR in JSON by their first bytes, so that they get one message instead of one for
 /// each line.
 enum UnsupportedFileFormat {
@@ -8,6 +10,8 @@ enum UnsupportedFileFormat {
     for (mark, name, advice) in packed where first.starts(with: mark) {
       return "this is \(name): \(advice)"
     }
+    // In UTF-16, one of the first four bytes is zero, with or without a byte order mark.
+    if first.prefix(4).contains(0) { return "\(TypedText.NotUTF8())" }
     let begins = lines.map { line in line.first { $0 > 0x20 } }
     if begins.contains(UInt8(ascii: "{")) && start != UInt8(ascii: "<") && start != UInt8(ascii: "[") { return nil }
     switch start {

@@ -67,7 +67,6 @@ struct CallHeaders: Hashable, Sendable {
   private static func single(_ name: String, _ headers: HTTPHeaders) throws(GatewayError) -> String? {
     let fields = headers.fields.filter { $0.name == name }
     guard fields.count <= 1 else { throw .invalid("header '\(name)' is given more than once") }
-    guard fields.first?.isText ?? true else { throw .invalid("header '\(name)' is not valid text: send it in UTF-8") }
     return fields.first?.value
   }
 

@@ -22,7 +22,7 @@ extension FailureCode {
     case .notLeader: EtcdFace(.unavailable, EtcdText.leaderChanged)
     case .unavailable: EtcdFace(.unavailable, EtcdText.noLeader)
     case .deadlineExceeded: EtcdFace(.deadlineExceeded)
-    case .overloaded: EtcdFace(.resourceExhausted, EtcdText.tooManyRequests)
+    case .overloaded, .overRate: EtcdFace(.resourceExhausted, EtcdText.tooManyRequests)
     case .invalidArgument: EtcdFace(.invalidArgument)
     case .unknownKeyspace: EtcdFace(.notFound)
     case .tooLarge: EtcdFace(.invalidArgument, EtcdText.tooLarge)
@@ -33,7 +33,7 @@ extension FailureCode {
     // The session is the gateway's own, so nothing that the caller did has to be mended.
     case .unknownSession: EtcdFace(.unavailable)
     case .acknowledgedBefore: EtcdFace(.alreadyExists)
-    case .requestReused: EtcdFace(.alreadyExists)
+    case .requestReused, .undone: EtcdFace(.alreadyExists)
     case .memoryFull: EtcdFace(.resourceExhausted, EtcdText.tooManyRequests)
     case .notServing: EtcdFace(.unavailable)
     case .diskFull, .noSpace: EtcdFace(.resourceExhausted, EtcdText.noSpace)
@@ -55,7 +55,7 @@ extension GatewayError {
       face = EtcdFace(.unavailable, EtcdText.connectionLost)
     } else if let code = FailureCode.allCases.first(where: { QuartetError.Code($0) == error.code }) {
       face = code.etcdFace
-    } else if error.code == .resultNotKept || error.code == .undone {
+    } else if error.code == .resultNotKept {
       face = EtcdFace(.alreadyExists)
     } else if error.code == .leaseNotFound {
       face = EtcdFace(.notFound, EtcdText.leaseNotFound)

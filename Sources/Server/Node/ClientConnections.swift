@@ -17,8 +17,6 @@ struct ClientConnections {
     /// It is nil until the preamble has come.
     var role: ConnectionPreamble.Role?
     var caller: Caller?
-    /// The protocol version that was settled by the hello; who sends none speaks the first.
-    var version: UInt16 = 1
     /// Its unanswered reads and writes, by their numbers.
     var timed: [UInt64: TimedRequest] = [:]
   }
@@ -53,9 +51,8 @@ struct ClientConnections {
     if let caller { countsByName[caller.principal, default: 0] += 1 }
   }
   func caller(_ connection: ConnectionID) -> Caller? { byConnection[connection]?.caller }
-  mutating func speaks(_ version: UInt16, on number: UInt64, as name: String = "") {
+  mutating func setName(_ name: String, of number: UInt64) {
     guard let connection = byNumber[number] else { return }
-    byConnection[connection]?.version = version
     byConnection[connection]?.name = name
   }
   /// Identifies a client that has no certificate. Returns nil if it has disconnected.
@@ -63,7 +60,6 @@ struct ClientConnections {
     guard let client = byNumber[number].flatMap({ byConnection[$0] }), let address = client.address else { return nil }
     return client.name.isEmpty ? "the client at \(address)" : "the client '\(client.name)' at \(address)"
   }
-  func version(_ number: UInt64) -> UInt16 { byNumber[number].flatMap { byConnection[$0]?.version } ?? 1 }
   func number(_ connection: ConnectionID) -> UInt64 { byConnection[connection]?.number ?? 0 }
   func connection(_ number: UInt64) -> ConnectionID? { byNumber[number] }
   func all(but numbers: [UInt64]) -> [ConnectionID] {

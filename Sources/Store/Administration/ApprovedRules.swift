@@ -31,7 +31,7 @@ package struct ApprovedRules: Hashable, Sendable {
 
   package init(parsing bytes: [UInt8]) throws(Invalid) {
     let document: JSONValue
-    do { document = try JSONValue(parsing: bytes) } catch { throw Invalid(description: "it is not JSON: \(error)") }
+    do { document = try JSONValue(file: bytes) } catch { throw Invalid(description: "it is not JSON: \(error)") }
     guard let format = document["format"]?.int64, let members = document["rules"]?.members,
       let hashes = document["earlier"]?.array
     else { throw Invalid(description: "it is not a rules file, which 'quartet rules export' writes") }

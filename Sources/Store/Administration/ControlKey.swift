@@ -94,12 +94,11 @@ public enum ControlKey: Hashable, Sendable {
     }
   }
 
-  /// The feature level from which the row may be written. An older node would not enforce it.
-  public var level: UInt16 {
+  /// Whether a new row of this kind is refused once the metadata is full. Membership changes and revocations never are.
+  public var isLimitedInNumber: Bool {
     switch self {
-    case .node, .group, .nextReplica, .goals, .level, .revoked: 1
-    case .revokedName, .role, .grant, .token, .supplier, .drill: 2
-    case .drain, .era: 4
+    case .role, .grant, .token, .drill, .drain: true
+    case .node, .group, .nextReplica, .goals, .level, .era, .revoked, .revokedName, .supplier: false
     }
   }
 

@@ -22,13 +22,20 @@ extension ControlRows {
     return needsEra && level >= Versions.levelOfEras ? changes + [nextEra(in: genesis)] : changes
   }
 
-  /// Returns an increment of the era if a group or the feature level was written without one, as older versions do.
-  /// Otherwise returns nil.
-  public func missingEra(in genesis: Genesis) -> Change? {
+  /// Returns what the leader of `system` must write by itself: the level of a cluster that is below
+  /// `Versions.lowestWrittenLevel`, and an era if the members were changed without one. Empty if nothing is due.
+  ///
+  /// Nodes that run from old disk copies do the same, and must still end in an earlier era than the cluster. So the era
+  /// is kept above the number of membership changes, of which such a copy has seen fewer.
+  public func overdueChanges(in genesis: Genesis) -> [Change] {
     let level: UInt16 = level ?? genesis.featureLevel
-    guard level >= Versions.levelOfEras else { return nil }
+    let isBelowLevel = level < Versions.lowestWrittenLevel
     let keys: [ControlKey] = groups.keys.map { .group(keyspace: $0) } + [.level]
-    return keys.contains { revision(of: $0) > revision(of: .era) } ? nextEra(in: genesis) : nil
+    let isUnnumbered = keys.contains { revision(of: $0) > revision(of: .era) }
+    let present = max(era, genesis.era)
+    guard isBelowLevel || isUnnumbered || present <= membershipChanges else { return [] }
+    let raised = Change.era(max(present, membershipChanges) + 1)
+    return isBelowLevel ? [.level(Versions.lowestWrittenLevel), raised] : [raised]
   }
 
   private func nextEra(in genesis: Genesis) -> Change { .era(max(era, genesis.era) + 1) }

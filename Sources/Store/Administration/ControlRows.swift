@@ -19,6 +19,8 @@ public struct ControlRows: Hashable, Sendable {
   public private(set) var level: UInt16?
   /// A counter that rises with each command that changes the desired members. It is 0 if the row is absent.
   public private(set) var era: UInt32 = 0
+  /// How often the desired members of `system` were written. Every change of the cluster's nodes does that.
+  private(set) var membershipChanges: UInt32 = 0
   public private(set) var revoked: [Digest: RevokedRow] = [:]
   public private(set) var revokedNames: [Principal: RevokedRow] = [:]
   /// The roles that are not built in, by name.
@@ -80,6 +82,7 @@ public struct ControlRows: Hashable, Sendable {
         case .node(let node): nodes[node] = try NodeRow(node, from: bytes)
         case .group(let keyspace):
           groups[keyspace] = try GroupRow(from: bytes)
+          if keyspace == ControlKey.keyspace { membershipChanges = UInt32(min(item.version, UInt64(Self.eraMax / 2))) }
           guard [nil, keyspace].contains(groups[keyspace]?.home?.rule.nation.description) else {
             throw .invalid("rule", expected: "the keyspace's own nation")
           }

@@ -34,7 +34,11 @@ public struct SettingsDocument: Hashable, Sendable {
       refuse(0, SyntaxFault("the file is larger than \(Self.bytesMax) bytes", "is it the right file?"))
       return
     }
-    let scalars = Array(TypedText.decode(bytes).unicodeScalars)
+    guard let text = try? TypedText.decode(bytes) else {
+      refuse(0, SyntaxFault("the file is not UTF-8", "save the file as UTF-8"))
+      return
+    }
+    let scalars = Array(text.unicodeScalars)
     for (index, line) in scalars.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
       do {
         try read(line.trimmed, index + 1)

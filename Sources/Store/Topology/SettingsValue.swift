@@ -79,7 +79,6 @@ public enum SettingsValue: Hashable, Sendable, CustomStringConvertible {
     var text: [Unicode.Scalar] = []
     while let scalar = line.popFirst() {
       if scalar == quote { return String(text[...]) }
-      guard scalar != "\u{FFFD}" else { throw SyntaxFault("the string is not valid UTF-8", "save the file as UTF-8") }
       guard scalar == "\\", quote == "\"" else {
         text.append(scalar)
         continue

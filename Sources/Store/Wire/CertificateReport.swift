@@ -1,6 +1,6 @@
 package import QuartetBase
 
-/// The certificates that a node has seen since its start. From protocol version 5, a status reply includes this report.
+/// The certificates that a node has seen since its start.
 package struct CertificateReport: Hashable, Sendable {
   /// One certificate of a chain.
   package struct Part: Hashable, Sendable {

@@ -1,7 +1,7 @@
 public import QuartetBase
 public import QuartetModel
 
-/// A request for the changes to a range of keys, oldest first. It needs protocol 3 or later.
+/// A request for the changes to a range of keys, oldest first.
 public struct ChangeQuery: Hashable, Sendable {
   public var range: KeyRange
   /// Only changes after this revision are returned.

@@ -16,8 +16,8 @@ import QuartetModel
 extension ClientRequest: WireForm {
   /// The version of every request that this program writes, except for a forwarded read and a write with its time left.
   public static let version: UInt16 = 1
-  package static let forwardedVersion: UInt16 = 7
-  package static let timedVersion: UInt16 = 8
+  private static let forwardedVersion: UInt16 = 7
+  private static let timedVersion: UInt16 = 8
 
   private var versionNeeded: UInt16 {
     switch body {

@@ -5,7 +5,7 @@ import QuartetBase
 /// | bytes | what |
 /// |---|---|
 /// | 7 | `QUARTET` |
-/// | 1 | role of the dialler: `P` peer, `C` client; from protocol 5 on `E` probe, `R` relay, `T` tunnel |
+/// | 1 | role of the dialler: `P` peer, `C` client, `E` probe, `R` relay, `T` tunnel |
 /// | 2 | version of the framing, little-endian |
 ///
 /// They tell at once that a browser, a TLS client or a peer of another role called the wrong port, so that the listener

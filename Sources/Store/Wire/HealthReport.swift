@@ -9,9 +9,9 @@ public struct HealthReport: Hashable, Sendable {
   public var isStalled: Bool
   /// The groups that the sender leads, and in which writes do not complete.
   public var blockedGroups: [GroupID]
-  /// The sender is working through a queue of TLS handshakes. Sent from protocol 6 on.
+  /// The sender is working through a queue of TLS handshakes.
   public var isBusy: Bool
-  /// The sender serves its clients, but is at its connection limit. Sent from protocol 6 on.
+  /// The sender serves its clients, but is at its connection limit.
   public var isFull: Bool
 
   public init(

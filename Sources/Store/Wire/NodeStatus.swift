@@ -28,14 +28,14 @@ public struct NodeStatus: Hashable, Sendable {
   public var notServing: String
   public var peers: [Peer]
   public var groups: [Group]
-  /// What clients of protocol 2 are told besides; nil from a node that speaks version 1 alone.
-  public var detail: Detail?
+  public var detail = Detail(warnings: [], groups: [])
+  package var facts = Facts()
 
   public init(
     node: String, nation: String, supplier: String, version: String, store: Identifier, cluster: Identifier,
     bootCount: UInt64, pid: UInt32, uptime: Interval, memory: UInt64, diskFree: UInt64, diskUsed: UInt64,
     isLowOnSpace: Bool, fsyncAge: Interval, fsyncWorst: Interval, sqliteVersion: String, hasWALResetFix: Bool, notServing: String,
-    peers: [Peer], groups: [Group], detail: Detail? = nil
+    peers: [Peer], groups: [Group], detail: Detail = Detail(warnings: [], groups: [])
   ) {
     self.node = node
     self.nation = nation

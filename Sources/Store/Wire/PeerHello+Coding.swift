@@ -122,7 +122,7 @@ extension PeerRefusal: CustomStringConvertible {
     switch self {
     case .version(let versions):
       "no protocol version in common: \(refuser) speaks \(versions.lowerBound) through \(versions.upperBound); "
-        + "upgrade the older of the two programs"
+        + Versions.adviceOnProtocols
     case .otherCluster(.zero):
       "\(refuser) rejects the data directory of \(refused), but may itself be running from an older cluster's disk. Its "
         + "refusal is ignored: see 'A disk of another cluster' in RECOVERY.md"

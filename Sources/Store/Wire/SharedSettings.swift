@@ -1,6 +1,6 @@
 package import QuartetBase
 
-/// The settings of a node that must be the same on all nodes. The status includes them from protocol 8 on.
+/// The settings of a node that must be the same on all nodes.
 package struct SharedSettings: Hashable, Sendable {
   /// A setting that is only compared and shown.
   package struct Setting: Hashable, Sendable {

@@ -1,6 +1,6 @@
 package import QuartetBase
 
-/// A node's own work on a snapshot. Only clients on protocol 6 or later are sent it.
+/// A node's own work on a snapshot.
 package struct SnapshotStatus: Hashable, Sendable {
   package enum Phase: UInt8, Hashable, Sendable {
     case preparing = 1

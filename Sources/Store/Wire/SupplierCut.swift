@@ -1,7 +1,7 @@
 public import QuartetBase
 
 /// Orders one node to stop communicating with a supplier for a while. The order bypasses Raft, because that supplier's
-/// nodes may be the leaders. It needs protocol 3 or later.
+/// nodes may be the leaders.
 public struct SupplierCut: Hashable, Sendable {
   public enum Purpose: UInt8, Hashable, Sendable, CaseIterable {
     /// Blocks the supplier's nodes and clients, until the cluster metadata makes the isolation permanent.
@@ -21,7 +21,7 @@ public struct SupplierCut: Hashable, Sendable {
   /// The supplier's label, in the form returned by ``QuartetBase/Principal/label(ofSupplier:)``.
   public var supplier: String
   public var purpose: Purpose
-  /// If set, the drill partitions this nation's nodes instead, and `supplier` is empty. Needs protocol 4 or later.
+  /// If set, the drill partitions this nation's nodes instead, and `supplier` is empty.
   package private(set) var nation: Nation?
 
   public init(supplier: String, purpose: Purpose) {

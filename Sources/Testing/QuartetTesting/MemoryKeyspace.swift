@@ -37,8 +37,8 @@ public final class MemoryKeyspace: ChangeSource {
     self.name = name
     let header = StateHeader(
       applied: 1, appliedTerm: 1, base: 0, logTime: .zero, compacted: .zero, chainHead: .zero, setHash: .zero,
-      liveKeys: 0, liveBytes: 0, sessions: 0, remembered: 0, featureLevel: 1, configuration: [], configurationIndex: 1,
-      entryHash: .zero)
+      liveKeys: 0, liveBytes: 0, sessions: 0, remembered: 0, featureLevel: Versions.featureLevel, configuration: [],
+      configurationIndex: 1, entryHash: .zero)
     state = Mutex(MemoryState(header: header))
   }
 
@@ -46,7 +46,7 @@ public final class MemoryKeyspace: ChangeSource {
   /// this one's calls. Nil: everything is well.
   public func intercept(_ hook: (@Sendable (Call) async -> Fate)?) { self.hook.withLock { $0 = hook } }
 
-  /// Tells `clock` as the cluster's time with each answer. Nil: none is told, as by nodes of an earlier version.
+  /// Tells `clock` as the cluster's time with each answer. Nil: none is told.
   public func tellTime(_ clock: (@Sendable () -> WallTime)?) { self.clock.withLock { $0 = clock } }
 
   /// Lets time pass for leases, and ends those that are due. Nothing else ends them here, so a test decides when.

@@ -30,8 +30,8 @@ struct FaultPlan {
   let faultEvery: Interval
   /// When a ``Relapse`` may begin; nil if the world has none.
   let relapseAfter: Interval?
-  /// It is nil if the world has no ``EarlierCluster``.
-  let earlierClusterRunsOlderProgram: Bool?
+  /// Whether the world has an ``EarlierCluster``.
+  let hasEarlierCluster: Bool
   /// Whether an administrator rules nations at home.
   let isPlaced: Bool
   /// Whether a ``BareMajority`` must serve before all nodes are healed.
@@ -70,7 +70,9 @@ struct FaultPlan {
     haltEvery = timing.trustsClock ? nil : aside.interval(.seconds(2), .seconds(20))
     let hasRelapse = aside.oneIn(2) || (everybodyVotes && aside.oneIn(2))
     relapseAfter = hasRelapse ? aside.interval(.zero, .seconds(aside.oneIn(2) ? 1 : 20)) : nil
-    earlierClusterRunsOlderProgram = aside.oneIn(4) ? aside.oneIn(2) : nil
+    hasEarlierCluster = aside.oneIn(4)
+    // The regression seeds depend on the number of draws.
+    if hasEarlierCluster { _ = aside.oneIn(2) }
     isPlaced = everybodyVotes && topology.count >= 5 && topology.suppliers.count >= 3 && !aside.oneIn(3)
     // In the smallest pieces, the snapshots for an outdated voter alone take longer than the majority is given.
     healsBareMajority = everybodyVotes && knobs.snapshotChunkBytes >= 1_000 && !aside.oneIn(3)
@@ -101,7 +103,7 @@ struct FaultPlan {
     hasUnevenTimers = false
     faultEvery = .seconds(2)
     relapseAfter = nil
-    earlierClusterRunsOlderProgram = nil
+    hasEarlierCluster = false
     isPlaced = false
     healsBareMajority = false
     deletesFiles = false

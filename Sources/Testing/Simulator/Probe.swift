@@ -14,7 +14,7 @@ public enum Probe: String, Hashable, Sendable, CaseIterable {
   case changeUnderWay, voterNotCaughtUp, changeIllegal, readmitted
   // Eras.
   case killedAfterStamp, killedAfterStampCommitted, killedInEraCampaign, killedBeforeEraCommitted
-  /// The administrator changed members without raising `c/era`, as 0.4.0 does.
+  /// The administrator changed members without raising `c/era`, as a command does below feature level 4.
   case eraOmitted
   /// Old disk copies committed entries of their own. Each of these counts once in a seed.
   case splitBrain, rivalPartitionedAgain, rivalWithLongerCompactedLog

@@ -227,7 +227,7 @@ extension World {
       let wait = replicas.groupDetails(at: reading(leader))[slot].change
       return "the membership change of '\(group.keyspace)' is not complete: \(wait)"
     }
-    guard let rows = (try? controlRows())?.rows, rows.missingEra(in: genesis) == nil else {
+    guard let rows = (try? controlRows())?.rows, rows.overdueChanges(in: genesis).isEmpty else {
       return "the era in the cluster metadata ('c/era') was not incremented after the membership change"
     }
     let open = genesis.groups.first { endedEra(of: $0.group) < rows.era }

@@ -281,7 +281,8 @@ extension FailureCode {
   /// Asking again, anywhere, would not help.
   fileprivate var isFinal: Bool {
     switch self {
-    case .invalidArgument, .tooLarge, .tooStale, .compacted, .futureRevision, .requestReused, .unauthorised, .unsupported:
+    case .invalidArgument, .tooLarge, .tooStale, .compacted, .futureRevision, .requestReused, .undone, .unauthorised,
+      .unsupported:
       true
     default: false
     }

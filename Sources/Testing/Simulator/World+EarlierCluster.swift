@@ -8,16 +8,13 @@ import QuartetWire
 /// the earlier cluster's disk, and answers handshakes from the current nodes.
 struct EarlierCluster {
   let genesis: Genesis
-  /// True if the earlier cluster runs version 0.3.0, which refuses a peer without saying which cluster it belongs to.
-  let runsOlderProgram: Bool
   var processes: [Int: Replicas] = [:]
 
-  init(before today: Genesis, _ topology: SimulatedTopology, runsOlderProgram: Bool) {
+  init(before today: Genesis, _ topology: SimulatedTopology) {
     let stores = topology.places.indices.map { Identifier(high: 1, low: UInt64($0)) }
     var genesis = topology.genesis(cluster: Identifier(high: 2, low: 0), stores: stores)
     genesis.createdAt = WallTime(milliseconds: today.createdAt.milliseconds - 1)
     self.genesis = genesis
-    self.runsOlderProgram = runsOlderProgram
   }
 
   mutating func answers(to hello: PeerHello, on node: SimulatedNode, at now: Moment) -> [PeerFrame] {
@@ -27,7 +24,6 @@ struct EarlierCluster {
     processes[node.position] = process
     return effects.compactMap { effect in
       guard case .answer(_, let frame) = effect else { return nil }
-      if case .admission = frame, runsOlderProgram { return nil }
       return frame
     }
   }

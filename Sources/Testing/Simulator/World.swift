@@ -214,8 +214,8 @@ public final class World {
       try start(position)
     }
     if options.profile == .members { appointAdministrator() } else { queue.schedule(.stampsAreDue, at: now) }
-    if let isOlder = plan.earlierClusterRunsOlderProgram, FaultKind.earlierDiskStarted.occurs(in: options.profile) {
-      earlierCluster = EarlierCluster(before: genesis, plan.topology, runsOlderProgram: isOlder)
+    if plan.hasEarlierCluster, FaultKind.earlierDiskStarted.occurs(in: options.profile) {
+      earlierCluster = EarlierCluster(before: genesis, plan.topology)
     }
     for client in 0..<plan.clients {
       let group = clientGroups[client % clientGroups.count]

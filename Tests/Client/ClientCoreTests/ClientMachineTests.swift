@@ -32,19 +32,6 @@ struct ClientMachineTests {
     #expect(cluster.executions(1) == 1)
   }
 
-  @Test("A question that the leader is too old for makes the client look whether another node leads")
-  func tooOldLeader() {
-    let cluster = warm()
-    cluster.elect(1)
-    for id: UInt64 in [1, 2] {
-      let query = ChangeQuery(range: .all, after: .zero)
-      cluster.call(id, .ask(.changes(keyspace: "england", query, .linearizable), of: .leader("england")))
-      cluster.run(for: .milliseconds(100))
-    }
-    #expect(cluster.failure(1)?.message.contains("node-0") == true)
-    #expect(cluster.failure(2)?.message.contains("node-1") == true)
-  }
-
   @Test("A write in flight when leadership is lost to another node is executed once and answered")
   func leaderChange() {
     for seed in UInt64(0)..<40 {

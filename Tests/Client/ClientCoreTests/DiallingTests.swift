@@ -10,7 +10,6 @@ struct DiallingTests {
       $0.handshakeTimeout = .seconds(15)
       $0.nation = nation
     }
-    cluster.version = 6
     for server in 0..<5 { cluster.servers[server].handshakeTime = .milliseconds(20) }
     return cluster
   }
@@ -117,7 +116,6 @@ struct DiallingTests {
   func behindNAT(seed: Int) {
     let cluster = cluster(seed: seed)
     for server in 0..<5 { cluster.servers[server].listed = "inside-\(server)" }
-    cluster.version = 4
     cluster.put(1)
     cluster.run(for: .milliseconds(200))
     #expect(cluster.reply(1) != nil)

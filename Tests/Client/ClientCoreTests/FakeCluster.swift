@@ -99,7 +99,6 @@ final class FakeCluster {
   var links: [LinkID: Int] = [:]
   /// The servers that relay some of the links.
   var relays: [LinkID: Int] = [:]
-  var version: UInt16 = 1
   /// The servers of all connections that were accepted, and of all reads that arrived.
   var accepted: [Int] = []
   var dialled: [String] = []
@@ -438,7 +437,7 @@ final class FakeCluster {
     if case .cluster = request.body { mapRequests += 1 }
     switch request.body {
     case .read where servers[server].hasStuckReaders: break
-    case .hello: answer(server, link, request.number, .hello(version: version))
+    case .hello: answer(server, link, request.number, .hello(version: Versions.protocolRange.upperBound))
     case .cluster: answer(server, link, request.number, .cluster(map(server)))
     case .propose(let keyspace, let command):
       guard servers[server].leader == server else {
@@ -450,8 +449,7 @@ final class FakeCluster {
       }
       if isOverRate {
         overloads += 1
-        var refusal = Failure(code: .overloaded, outcome: .notApplied, message: "")
-        refusal.isOverRate = true
+        let refusal = Failure(code: .overRate, outcome: .notApplied, message: "")
         return answer(server, link, request.number, .failed(refusal))
       }
       if overload > 0, generator.oneIn(overload) {

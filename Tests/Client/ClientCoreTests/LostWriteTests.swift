@@ -10,14 +10,17 @@ import Testing
     cluster.put(9_000)
     cluster.run(for: .seconds(1))
     cluster.servers[0].isCutOff = true
-    cluster.servers[2].dropsWrites = true
+    // No other node may relay the write either.
+    for server in cluster.servers.indices.dropFirst() { cluster.servers[server].dropsWrites = true }
     cluster.put(1)
     cluster.run(for: .milliseconds(50))
     cluster.elect(2)
     cluster.run(for: .milliseconds(600))
     #expect(cluster.reply(1) == nil)
-    cluster.servers[2].dropsWrites = false
-    for link in cluster.links(of: 2) { cluster.breakLink(link) }
+    for server in cluster.servers.indices.dropFirst() {
+      cluster.servers[server].dropsWrites = false
+      for link in cluster.links(of: server) { cluster.breakLink(link) }
+    }
     cluster.run(for: .seconds(1))
     #expect(cluster.reply(1)?.header.node == "node-2" && cluster.executions(1) == 1)
   }

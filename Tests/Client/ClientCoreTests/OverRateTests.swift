@@ -16,12 +16,12 @@ struct OverRateTests {
     passedOn.actor = Actor(principal: "b/token/web", isAuthenticated: true)
     cluster.call(1, .write(keyspace: "england", passedOn), timeout: .seconds(10))
     cluster.run(for: .seconds(1))
-    #expect(cluster.failure(1)?.code == .overloaded && cluster.overloads == 1)
+    #expect(cluster.failure(1)?.code == .overRate && cluster.overloads == 1)
 
     cluster.put(2, timeout: .seconds(4))
     cluster.put(3, timeout: .seconds(10))
     cluster.run(for: .seconds(5))
-    #expect(cluster.failure(2)?.code == .overloaded && cluster.failure(2)?.outcome == .notApplied)
+    #expect(cluster.failure(2)?.code == .overRate && cluster.failure(2)?.outcome == .notApplied)
     cluster.isOverRate = false
     cluster.run(for: .seconds(2))
     #expect(cluster.reply(3) != nil && cluster.executions(3) == 1)

@@ -8,7 +8,6 @@ struct PatienceTests {
   /// Node 0 leads, and the client has written through it for some seconds.
   private func cluster(seed: Int, roundTrip: ClosedRange<Int64> = 3...15) -> FakeCluster {
     let cluster = FakeCluster(seed: UInt64(seed))
-    cluster.version = 5
     cluster.roundTrip = (.milliseconds(roundTrip.lowerBound), .milliseconds(roundTrip.upperBound))
     for id in UInt64(9_000)..<9_020 {
       cluster.put(id)

@@ -46,7 +46,6 @@ private struct Story {
     cluster = FakeCluster(seed: seed) { $0.sessionTimeToLive = .seconds(30) }
     generator = SplitMix64(seed: seed ^ 0xABCD)
     cluster.duplication = 5
-    cluster.version = 5
     cluster.overload = generator.oneIn(3) ? 8 : 0
   }
 

@@ -4,9 +4,8 @@ import Testing
 
 @Suite struct RelayTests {
   /// Node 0 leads, and the client has written through it.
-  private func working(seed: UInt64 = 1, version: UInt16 = 5) -> FakeCluster {
+  private func working(seed: UInt64 = 1) -> FakeCluster {
     let cluster = FakeCluster(seed: seed)
-    cluster.version = version
     cluster.put(1)
     cluster.run(for: .seconds(1))
     #expect(cluster.reply(1) != nil && cluster.relays.isEmpty)
@@ -26,7 +25,6 @@ import Testing
   @Test("A new client is relayed too")
   func newClient() {
     let cluster = FakeCluster(seed: 1)
-    cluster.version = 5
     cluster.servers[0].isFirewalled = true
     cluster.put(1)
     cluster.run(for: .milliseconds(600))
@@ -65,7 +63,6 @@ import Testing
   @Test("A relay is replaced as soon as its node finds that it has lost the leader too", arguments: [1, 2])
   func relayLosesLeader(_ besideClient: Int) {
     let cluster = FakeCluster(seed: 1) { $0.connectTimeout = .seconds(5) }
-    cluster.version = 5
     cluster.put(1)
     cluster.run(for: .seconds(1))
     cluster.servers[0].isFirewalled = true
@@ -84,14 +81,5 @@ import Testing
     cluster.put(2, .once)
     cluster.run(for: .seconds(10))
     #expect(cluster.failure(2)?.outcome == .unknown && cluster.executions(2) == 0)
-  }
-
-  @Test("A node of protocol 4 is not asked to relay")
-  func olderNodes() {
-    let cluster = working(version: 4)
-    cluster.servers[0].isFirewalled = true
-    cluster.put(2)
-    cluster.run(for: .seconds(10))
-    #expect(cluster.relays.isEmpty)
   }
 }

@@ -12,7 +12,6 @@ struct SharedClientTests {
     private var lastCall: UInt64 = 0
 
     init(holding callers: [String]) {
-      cluster.version = Versions.protocolRange.upperBound
       cluster.heldCallers = Set(callers)
     }
 

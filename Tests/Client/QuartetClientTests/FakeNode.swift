@@ -144,14 +144,9 @@ final class FakeNodeLoop: ReactorHandler {
     _ request: ClientRequest.Body, _ settings: inout FakeNode.Settings, _ node: FakeNode
   ) throws -> (body: ClientReply.Body, isHeld: Bool, isLost: Bool) {
     switch request {
-    case .hello(let hello):
+    case .hello:
       settings.connections += 1
-      // As a node does that knows version 1 alone.
-      guard hello.versions.contains(1) else {
-        let failure = Failure(code: .unsupported, outcome: .notApplied, message: "upgrade the older of the two")
-        return (.failed(failure), false, false)
-      }
-      return (.hello(version: 1), false, false)
+      return (.hello(version: Versions.protocolRange.upperBound), false, false)
     case .status: return (.status(status(node)), false, false)
     case .cluster:
       let listed = ClusterMap.Node(

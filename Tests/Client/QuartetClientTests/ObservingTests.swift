@@ -146,7 +146,7 @@ struct ObservingTests {
   @Test("A key prints as one line of text, and a revision is stored as a number")
   func forms() throws {
     #expect("\(Key("rota/Môn"))" == "rota/Môn" && "\([Key([0x61, 0x0A, 0xFF])])" == #"[a\n\xff]"#)
-    struct Progress: Codable { @Revision.Coded var through: Revision }
+    struct Progress: Codable { var through: Revision }
     let stored = try Value(json: Progress(through: Revision(.max)))
     #expect(try stored.string == #"{"through":18446744073709551615}"#)
     #expect(try stored.json(as: Progress.self).through == Revision(.max))

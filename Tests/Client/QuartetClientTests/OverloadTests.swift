@@ -54,7 +54,7 @@ struct OverloadTests {
     #expect(try await store.stale(maxAge: timeToLive).get(key).staleValue?.json() == [1])
     store.advance(by: .seconds(1))
     #expect(try await store.get(key).value == nil)
-    let holder = try await store.withLock(key, timeToLive: timeToLive, holder: "me") { _ in
+    let holder = try await store.holdingLock(key, timeToLive: timeToLive, holder: "me") { _ in
       try await store.get(key).string
     }
     #expect(holder == "me")

@@ -43,16 +43,6 @@ struct QuartetClientTests {
     }
   }
 
-  @Test("A node that knows protocol 1 alone serves a client that knows more, and tells its status without detail")
-  func olderNode() async throws {
-    try await withNode { node, client in
-      _ = try await client.keyspace("england").put(Key("a"), [1])
-      let status = try await client.status(at: node.address)
-      #expect(status.node == "node-0")
-      #expect(status.detail == nil)
-    }
-  }
-
   @Test("A thousand calls at once share one connection and all are answered")
   func pipelining() async throws {
     try await withNode { node, client in

@@ -217,7 +217,7 @@ struct ShortWayTests {
         try await Task.sleep(for: .seconds(600))
       }
     }
-    let waiter = await code { try await store.withLock("lock") { _ in } }
+    let waiter = await code { try await store.holdingLock("lock") { _ in } }
     let watcher = await code { for try await _ in watch {} }
     #expect([holder, waiter, watcher] == [.clusterReplaced, .clusterReplaced, .clusterReplaced])
   }

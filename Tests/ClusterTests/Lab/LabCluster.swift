@@ -3,13 +3,13 @@ import Glibc
 import QuartetJSON
 import QuartetModel
 import QuartetNetwork
-import QuartetClient
 import QuartetTestSupport
 import Synchronization
 import Testing
 import QuartetTopology
 import QuartetWire
 
+@testable import QuartetClient
 @testable import QuartetServerSupport
 
 /// Nodes as child processes, with everything that a scenario may do to them. The nodes end with the test's process,
@@ -28,6 +28,8 @@ final class LabCluster: Sendable {
     var usesTLS = false
     /// What the nodes run in place of the program under test.
     var program: String?
+    /// The feature level at bootstrap, if it is not the highest that the nodes support.
+    var level: UInt16?
     var nodes = LabCluster.table
 
     /// Logs are checkpointed and cut all the time, and who is away for long needs a snapshot.
@@ -102,8 +104,9 @@ final class LabCluster: Sendable {
     let lab = try LabCluster(options)
     do {
       try lab.startAll()
-      _ = try await ClusterFounder(nodes: lab.nodes.map(\.mapNode), timeout: .seconds(5), tls: lab.certificates?.person)
-        .foundWhenListening()
+      let founder = ClusterFounder(nodes: lab.nodes.map(\.mapNode), timeout: .seconds(5), tls: lab.certificates?.person)
+      if let level = options.level { try await lab.beginBootstrap(by: founder, at: level) }
+      _ = try await founder.foundWhenListening()
       try await lab.untilServing()
       try await lab.untilLinked()
       return lab
@@ -111,6 +114,15 @@ final class LabCluster: Sendable {
       lab.destroy()
       throw error
     }
+  }
+
+  /// Gives one node a genesis record of this level, which the founder then takes to the others.
+  private func beginBootstrap(by founder: ClusterFounder, at level: UInt16) async throws {
+    var identities: [NodeIdentity] = []
+    for node in nodes {
+      identities.append(try await eventually("\(node.name) answers") { try? await self.client.identity(from: node.mapNode) })
+    }
+    _ = try await client.ask(.genesis(try founder.fresh(identities, level: level).encoded), from: nodes[0].mapNode)
   }
 
   // MARK: The shared cluster

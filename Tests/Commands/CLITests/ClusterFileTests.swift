@@ -52,11 +52,14 @@ import Testing
     #expect(failure?.message.contains(#""refused""#) == true)
   }
 
-  @Test("It is read with a byte order mark, and in UTF-16")
+  @Test("It is read with a byte order mark, and UTF-16 is refused by name")
   func encodings() throws {
     let text = "\u{FEFF}" + String(decoding: sample().bytes, as: UTF8.self)
     #expect(try ClusterFile(parsing: Array(text.utf8)) == sample())
-    #expect(try ClusterFile(parsing: text.utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }) == sample())
+    let refusal = #expect(throws: OperatingError.self) {
+      try ClusterFile(parsing: text.utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] })
+    }
+    #expect(refusal?.message.contains("save the file as UTF-8") == true)
   }
 
   @Test(

@@ -22,10 +22,10 @@ struct CredentialTests {
   /// Returns a cluster view in which the first nodes each report one list of certificate holders. The last node is
   /// down, and the others run a release too old to report any.
   private func view(_ reports: [CertificateReport.Holder]...) -> ClusterView {
-    var nodes = MadeUpCluster(down: ["northern-ireland-1"], refusals: [:]).view.nodes
+    var nodes = MadeUpCluster(down: ["northern-ireland-1"]).view.nodes
     for (place, holders) in reports.enumerated() {
-      nodes[place].status?.detail?.facts = NodeStatus.Facts()
-      nodes[place].status?.detail?.facts?.certificates = CertificateReport(holders: holders)
+      nodes[place].status?.facts = NodeStatus.Facts()
+      nodes[place].status?.facts.certificates = CertificateReport(holders: holders)
     }
     return ClusterView(nodes: nodes)
   }
@@ -61,7 +61,7 @@ struct CredentialTests {
     let list = CredentialList(seen, rows: ControlRows(), issuers: [:], at: Clock.wall())
     #expect(
       list.credentials.map { "\($0.name) \($0.state)" } == ["a/service/x due", "a/authority valid", "root valid"])
-    #expect(list.nodes[1].contribution == .missing(reason: "it runs 0.1.0, and may be too old to list certificates"))
+    #expect(list.nodes[1].contribution == .missing(reason: "it has not received your role grant yet"))
     #expect(list.nodes[4].contribution == .missing(reason: "it does not answer: connection refused"))
   }
 }

@@ -10,35 +10,31 @@ struct DisagreementTests {
     SharedSettings(history: history.map { .seconds($0) }, others: [.init("service.etcd-keyspace", etcd)])
   }
 
-  private func warnings(_ reports: [SharedSettings?]) -> [String] {
-    var nodes = MadeUpCluster(refusals: [:]).view.nodes
-    for (position, settings) in reports.enumerated() {
-      var facts = nodes[position].status?.facts
-      facts?.settings = settings
-      nodes[position].status?.detail?.facts = facts
-    }
+  private func warnings(withOneNodeAt other: SharedSettings) -> [String] {
+    var nodes = MadeUpCluster().view.nodes
+    for position in nodes.indices { nodes[position].status?.facts.settings = position == 1 ? other : Self.settings() }
     return ClusterView(nodes: nodes).warnings
   }
 
-  @Test("Equal settings, and nodes of 0.7.0 that report none, raise no warning")
+  @Test("Equal settings raise no warning")
   func agreement() {
-    #expect(warnings([Self.settings(), nil, Self.settings()]) == [])
+    #expect(warnings(withOneNodeAt: Self.settings()) == [])
   }
 
   @Test("The node that differs is named first")
   func oneDiffers() {
     #expect(
-      warnings([Self.settings(), Self.settings(etcd: "wales"), Self.settings()]) == [
-        "the setting service.etcd-keyspace differs between nodes: wales on england-2; off on england-1 and scotland-1. "
-          + "Give all nodes the same value"
+      warnings(withOneNodeAt: Self.settings(etcd: "wales")) == [
+        "the setting service.etcd-keyspace differs between nodes: wales on england-2; "
+          + "off on england-1, scotland-1, wales-1 and northern-ireland-1. Give all nodes the same value"
       ])
   }
 
   @Test("The nodes with the longest retention hold compaction back, and off is the longest")
   func retention() {
-    let short = warnings([Self.settings(), Self.settings(history: 8), Self.settings()]).joined()
-    #expect(short.contains("8s on england-2;") && short.contains("england-1 and scotland-1 hold compaction back."))
-    let off = warnings([Self.settings(), Self.settings(history: nil), Self.settings()]).joined()
+    let short = warnings(withOneNodeAt: Self.settings(history: 8)).joined()
+    #expect(short.contains("8s on england-2;") && short.contains("and northern-ireland-1 hold compaction back."))
+    let off = warnings(withOneNodeAt: Self.settings(history: nil)).joined()
     #expect(off.contains("off on england-2;") && off.contains("england-2 holds compaction back for ever"))
   }
 

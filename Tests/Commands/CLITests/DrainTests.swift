@@ -19,8 +19,8 @@ struct DrainTests {
     try Drain.find(name, isSupplier: isSupplier, members: MadeUpCluster.rows(), rows: ControlRows())
   }
 
-  private func rows(draining drain: Drain, nodes: [NodeRow] = [], level: UInt16 = 4) throws -> ControlRows {
-    let change = try drain.beginning(in: ControlRows(), level: level, by: Principal("h/person/ada"), at: .zero)
+  private func rows(draining drain: Drain, nodes: [NodeRow] = []) throws -> ControlRows {
+    let change = try drain.beginning(in: ControlRows(), by: Principal("h/person/ada"), at: .zero)
     return try ControlRows(
       ControlRows().transaction([change] + nodes.map { .node($0) }).success.compactMap { operation -> KeyValue? in
         guard case .put(let key, let value, _) = operation else { return nil }
@@ -65,7 +65,6 @@ struct DrainTests {
     #expect(code { try find("A") } == "unknownNode")
     #expect(code { try find("wales-1", isSupplier: true) } == "unknownSupplier")
     #expect(code { try find("england-1").ending(in: ofSupplier) } == "supplierDrained")
-    #expect(code { try rows(draining: find("wales-1"), level: 3) } == "changeRefused")
   }
 
   @Test("A drained leader is reported with its cause, also if only its followers answer")

@@ -26,7 +26,7 @@ struct RestoreCommandTests {
         facts.rows.rows = [ControlCopy.Row(key: key, value: value.bytes)]
       }
       status.detail = NodeStatus.Detail(warnings: [], groups: [])
-      status.detail?.facts = facts
+      status.facts = facts
       return status
     }
     return try FoundingCheck.restoration(of: statuses)

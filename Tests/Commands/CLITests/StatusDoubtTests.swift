@@ -9,8 +9,8 @@ import Testing
 @Suite("What status and isolate make of nodes that mislead them")
 struct StatusDoubtTests {
   private func tell(_ rows: [NodeRow], _ status: inout NodeStatus, _ facts: inout NodeStatus.Facts) {
-    status.detail?.controlRevision = Revision(5)
-    status.detail?.members = [.init(name: status.node, nation: "", supplier: "", client: "", peer: "", http: "")]
+    status.detail.controlRevision = Revision(5)
+    status.detail.members = [.init(name: status.node, nation: "", supplier: "", client: "", peer: "", http: "")]
     facts.rows.rows = rows.map { .init(key: ControlKey.node($0.node.id).key, value: $0.bytes) }
   }
 
@@ -104,12 +104,6 @@ struct StatusDoubtTests {
     }
     let others = ClusterView(nodes: all.nodes.filter { $0.file.supplier != "C" })
     #expect((SupplierIsolation.lostMajority(in: others) != nil) == areCopies)
-  }
-
-  @Test("Status names an older program in a cluster that has eras")
-  func olderProgram() {
-    let view = MadeUpCluster().view { status, _ in if status.node == "scotland-1" { status.detail?.featureLevel = 3 } }
-    #expect(view.warnings.first?.hasPrefix("scotland-1 runs version 0.1.0, which the cluster refuses") == true)
   }
 
   @Test(

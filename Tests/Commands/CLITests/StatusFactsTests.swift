@@ -8,16 +8,14 @@ import Testing
 @testable import QuartetOperating
 
 extension MadeUpCluster {
-  /// Returns the cluster view after `edit` has changed each node's status. The nodes use protocol version 3.
+  /// Returns the cluster view after `edit` has changed each node's status.
   func view(_ edit: (inout NodeStatus, inout NodeStatus.Facts) throws -> Void) rethrows -> ClusterView {
-    var cluster = self
-    cluster.refusals = refusals ?? [:]
-    return ClusterView(
-      nodes: try cluster.view.nodes.map { node in
+    ClusterView(
+      nodes: try self.view.nodes.map { node in
         guard var status = node.status else { return node }
         var facts = status.facts
         try edit(&status, &facts)
-        status.detail?.facts = facts
+        status.facts = facts
         return NodeAnswer(file: node.file, status: status)
       })
   }
@@ -75,7 +73,7 @@ extension MadeUpCluster {
   func notServing() {
     let view = MadeUpCluster(notServing: ["wales-1": "blank"]).view { status, facts in
       guard status.node == "wales-1" else { return }
-      status.detail?.warnings = ["it has heard of a rival"]
+      status.detail.warnings = ["it has heard of a rival"]
       status.peers[0].refusal = "its certificate has expired"
       facts.tlsFailures = [.init(node: "england-1", cause: .other)]
     }
@@ -109,14 +107,12 @@ extension MadeUpCluster {
     #expect(view.keyspaces.allSatisfy { $0.mayBeElecting })
   }
 
-  @Test("Status warns from the first upgraded node until the first era", arguments: [0, 1], [0, 1] as [UInt32])
-  func unfinishedUpgrade(upgraded: Int, era: UInt32) {
+  @Test("Status warns until the first era", arguments: [0, 1] as [UInt32])
+  func unfinishedUpgrade(era: UInt32) {
     let view = MadeUpCluster().view { status, _ in
-      let isUpgraded = MadeUpCluster.names.prefix(upgraded).contains(status.node)
-      status.detail?.featureLevel = isUpgraded ? 4 : 3
       for place in status.groups.indices { status.groups[place].term = Term(era: era).next.rawValue }
     }
-    #expect(view.warnings.contains { $0.hasPrefix("the upgrade is not finished") } == (upgraded == 1 && era == 0))
+    #expect(view.warnings.contains { $0.hasPrefix("the upgrade is not finished") } == (era == 0))
   }
 
   @Test("Old copies that lead in a higher term are rivals, not leaders", arguments: [true, false], [true, false])
@@ -171,8 +167,8 @@ extension MadeUpCluster {
         let isRival = status.node.hasPrefix("england")
         var rows = Array(try MadeUpCluster.rows().prefix(isRival ? 3 : 5))
         if isRival, rivalsRemove { rows[2] = try rows[2].with(state: .removed) }
-        status.detail?.controlRevision = Revision(isRival ? 50 : 5)
-        status.detail?.members = [.init(name: status.node, nation: "", supplier: "", client: "", peer: "", http: "")]
+        status.detail.controlRevision = Revision(isRival ? 50 : 5)
+        status.detail.members = [.init(name: status.node, nation: "", supplier: "", client: "", peer: "", http: "")]
         facts.rows.rows = rows.map { .init(key: ControlKey.node($0.node.id).key, value: $0.bytes) }
       }
     }
@@ -187,8 +183,8 @@ extension MadeUpCluster {
   func goals() {
     func lines(down: Set<String>) -> [String] {
       MadeUpCluster(down: down).view { status, facts in
-        status.detail?.controlRevision = Revision(5)
-        status.detail?.members = [.init(name: status.node, nation: "", supplier: "", client: "", peer: "", http: "")]
+        status.detail.controlRevision = Revision(5)
+        status.detail.members = [.init(name: status.node, nation: "", supplier: "", client: "", peer: "", http: "")]
         facts.rows.rows = [
           .init(key: ControlKey.goals.key, value: Array(#"{"survives":["nation","supplier+node"]}"#.utf8))
         ]

@@ -26,8 +26,8 @@ struct StatusPlacementTests {
     backup.keyspaces = [.init(name: "england"), .init(name: "wales")]
     backup.keyspaces[0].lag = lag
     return cluster.view { status, facts in
-      status.detail?.controlRevision = Revision(5)
-      status.detail?.members = [.init(name: status.node, nation: "", supplier: "", client: "", peer: "", http: "")]
+      status.detail.controlRevision = Revision(5)
+      status.detail.members = [.init(name: status.node, nation: "", supplier: "", client: "", peer: "", http: "")]
       status.groups[1].voters = voters
       facts.rows.rows = (members + [removed]).map { .init(key: ControlKey.node($0.node.id).key, value: $0.bytes) }
       facts.rows.rows.append(.init(key: ControlKey.group(keyspace: "england").key, value: group.bytes))

@@ -22,8 +22,8 @@ struct MadeUpCluster {
   var sick: [String: String] = [:]
   var lag: [String: UInt64] = [:]
   var leaders = ["england": "england-1", "wales": "wales-1"]
-  /// By keyspace: why its replicas say that it takes no writes. nil: the nodes speak protocol 1.
-  var refusals: [String: String]? = nil
+  /// By keyspace: why its replicas say that it takes no writes.
+  var refusals: [String: String] = [:]
   /// What every node warns of.
   var warnings: [String] = []
 
@@ -42,7 +42,7 @@ struct MadeUpCluster {
 
   private func status(_ position: Int) -> NodeStatus {
     let name = Self.names[position]
-    return NodeStatus(
+    var status = NodeStatus(
       node: name, nation: Self.nations[position], supplier: Self.suppliers[position], version: "0.1.0",
       store: Identifier(high: 1, low: UInt64(position)), cluster: Identifier(high: 7, low: 7), bootCount: 3,
       pid: UInt32(100 + position), uptime: .seconds(95), memory: 80 << 20, diskFree: 50 << 30, diskUsed: 12 << 20, isLowOnSpace: lowOnSpace.contains(name),
@@ -52,18 +52,23 @@ struct MadeUpCluster {
         NodeStatus.Peer(node: $0, isConnected: !down.contains($0), refusal: "", roundTrip: .microseconds(150))
       },
       groups: ["wales", "england"].map { group($0, name, position) }, detail: detail)
+    status.facts.isDiskFull = notServing[name] == "no disk space left"
+    status.facts.replicas = status.groups.map { group in
+      NodeStatus.ReplicaFacts(
+        group: group.group, serves: notServing[name] == nil && sick[name] != group.keyspace, hasLostEntries: false,
+        configurationIndex: 0, heard: group.followers.map(\.node))
+    }
+    return status
   }
 
-  private var term: UInt64 { Term(era: detail == nil ? 0 : 1).rawValue + 4 }
+  private var term: UInt64 { Term(era: 1).rawValue + 4 }
 
-  private var detail: NodeStatus.Detail? {
-    refusals.map { refusals in
-      NodeStatus.Detail(
-        warnings: warnings,
-        groups: [("wales", 4), ("england", 2)].map {
-          NodeStatus.GroupDetail(group: GroupID($1), writeRefusal: refusals[$0] ?? "", remembered: 12)
-        })
-    }
+  private var detail: NodeStatus.Detail {
+    NodeStatus.Detail(
+      warnings: warnings,
+      groups: [("wales", 4), ("england", 2)].map {
+        NodeStatus.GroupDetail(group: GroupID($1), writeRefusal: refusals[$0] ?? "", remembered: 12)
+      })
   }
 
   private func group(_ keyspace: String, _ name: String, _ position: Int) -> NodeStatus.Group {
@@ -99,31 +104,16 @@ struct MadeUpCluster {
     try expectGolden(view.json.text(.pretty) + "\n", "status-one-down.json")
   }
 
-  @Test("An upgrade is not finished while a node is silent or runs 0.1.0")
+  @Test("An upgrade is not finished while a node is silent or lacks the newest level")
   func commonLevel() throws {
-    var nodes = MadeUpCluster(refusals: [:]).view.nodes
+    var nodes = MadeUpCluster().view.nodes
     #expect(throws: Never.self) { try FeatureLevel.common(to: nodes) }
-    nodes[3] = MadeUpCluster().view.nodes[3]
+    nodes[3].status?.detail.featureLevel -= 1
     let older = #expect(throws: OperatingError.self) { try FeatureLevel.common(to: nodes) }
     #expect(older?.message == "upgrade wales-1 first")
     nodes[3].status = nil
     let silent = #expect(throws: OperatingError.self) { try FeatureLevel.common(to: nodes) }
     #expect(silent?.message.contains("no answer") == true)
-  }
-
-  @Test("The upgrade table tells the protocol of this version from that of 0.4.0")
-  func protocolVersion() throws {
-    var status = try #require(MadeUpCluster().view { _, facts in facts.callers = [] }.nodes[0].status)
-    #expect(UpgradeCommand.protocolVersion(of: status) == 7)
-    var newest = status
-    newest.detail?.facts?.settings = SharedSettings(history: nil, others: [])
-    #expect(UpgradeCommand.protocolVersion(of: newest) == Versions.protocolRange.upperBound)
-    status.detail?.featureLevel = 4
-    #expect(UpgradeCommand.protocolVersion(of: status) == 6)
-    status.version = "0.5.0"
-    #expect(UpgradeCommand.protocolVersion(of: status) == 5)
-    status.detail?.featureLevel = 3
-    #expect(UpgradeCommand.protocolVersion(of: status) == 4)
   }
 
   @Test("The margin counts what is healthy and caught up now")
@@ -164,12 +154,12 @@ struct MadeUpCluster {
 
   @Test("A snapshot and a full backup show their progress and the time left")
   func longPhases() throws {
-    var nodes = MadeUpCluster(sick: ["wales-1": "england"], refusals: [:]).view.nodes
+    var nodes = MadeUpCluster(sick: ["wales-1": "england"]).view.nodes
     #expect(ClusterView(nodes: nodes).problem(of: nodes[3]) == "not serving")
     var facts = try #require(nodes[3].status).facts
     for index in facts.replicas.indices { facts.replicas[index].serves = facts.replicas[index].group != GroupID(2) }
     facts.snapshots = [.init(group: GroupID(2), phase: .verifying, progress: .init(percent: 42, timeLeft: .seconds(600)))]
-    nodes[3].status?.detail?.facts = facts
+    nodes[3].status?.facts = facts
     let view = ClusterView(nodes: nodes)
     #expect(view.nextStep == "Next: wait for wales-1 to catch up.")
     let line = "england: wales-1 is verifying a snapshot: 42 %, about 10m left"
@@ -177,7 +167,7 @@ struct MadeUpCluster {
     #expect(view.json.text(.pretty).contains("\"time_left_ms\": 600000"))
     var leaderFacts = try #require(nodes[0].status).facts
     leaderFacts.stalledNodes = ["wales-1"]
-    nodes[0].status?.detail?.facts = leaderFacts
+    nodes[0].status?.facts = leaderFacts
     #expect(ClusterView(nodes: nodes).nextStep?.hasPrefix("Next: find what holds up wales-1") == true)
 
     var meters: [String: ProgressMeter] = [:]
@@ -185,7 +175,7 @@ struct MadeUpCluster {
       var backup = BackupStatus()
       backup.keyspaces = [.init(name: "england")]
       backup.keyspaces[0].copied = Revision(copied)
-      nodes[3].status?.detail?.facts?.backup = backup
+      nodes[3].status?.facts.backup = backup
       return ImmediateBackup.copyText(of: try #require(nodes[3].status), &meters, at: .zero + .seconds(seconds))
     }
     #expect(lines == ["england: 25 %", "england: 50 %, about 40s left"])
@@ -220,7 +210,7 @@ struct MadeUpCluster {
   func takesWrites() {
     let line = "All 2 keyspaces take writes."
     expect(MadeUpCluster(), line, .ok)
-    expect(MadeUpCluster(refusals: [:]), line, .ok)
+    expect(MadeUpCluster(), line, .ok)
     expect(MadeUpCluster(down: ["scotland-1", "northern-ireland-1"]), line, .ok)
     expect(MadeUpCluster(lowOnSpace: ["scotland-1", "northern-ireland-1"]), line, .ok)
     expect(MadeUpCluster(lag: ["scotland-1": 90_000, "england-2": 90_000, "northern-ireland-1": 90_000]), line, .ok)

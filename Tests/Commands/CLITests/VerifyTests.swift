@@ -9,7 +9,12 @@ import QuartetWire
 @testable import QuartetCLI
 @testable import QuartetOperating
 
-/// A node that holds made-up rows and answers in slices.
+extension DigestResult {
+  /// The answer of a node that gives up its scan of the tables, and is then asked by key.
+  fileprivate static let fallBackToKeys = DigestResult(setHash: .zero, rows: 0, next: Key([]), members: [], damaged: [], error: "")
+}
+
+/// A node that holds made-up rows and answers in slices, by key.
 struct FakeSource: DigestSource {
   var name: String
   /// Number of the key, content.
@@ -24,7 +29,7 @@ struct FakeSource: DigestSource {
   static func key(_ number: Int) -> Key { Key("k" + String(String(100_000 + number).dropFirst())) }
 
   func digest(of keyspace: String, _ query: DigestQuery) async throws(QuartetError) -> DigestResult {
-    if !isUnreachable, query.range.isEmpty { return .empty }
+    if !isUnreachable, ScrubCursor(query.range.start).isTableScan { return .fallBackToKeys }
     if isUnreachable || query.range.start >= Self.key(min(failsFrom, 99_999)) {
       throw QuartetError(code: .deadlineExceeded, outcome: .notApplied, message: "no answer")
     }
@@ -55,6 +60,7 @@ private struct TableCheckingSource: DigestSource {
   func digest(of keyspace: String, _ query: DigestQuery) async throws(QuartetError) -> DigestResult {
     var result = DigestResult(setHash: .zero, rows: 0, next: nil, members: [], damaged: [], error: "")
     switch query.range.start {
+    case ScrubCursor.newTableScan.key: return .fallBackToKeys
     case Self.places[0]: result.next = Self.places[1]
     case Self.places[1]: result.damaged = damaged
     default:
@@ -126,12 +132,10 @@ private final class ScanningSource: DigestSource {
     #expect(report.nodes.map(\.damaged) == sources.map(\.damaged))
   }
 
-  @Test("Nodes that scan their tables agree with older nodes, and with one that falls back to checking by key")
-  func mixedVersions() async {
-    var fallback = DigestResult.empty
-    fallback.next = Key([])
+  @Test("Nodes that scan their tables agree with those that fall back to checking by key, at once or later")
+  func fallingBack() async {
     let scanning = ScanningSource(sources()[0])
-    let nodes: [any DigestSource] = [scanning, sources()[1], ScanningSource(sources()[2], endingWith: fallback)]
+    let nodes: [any DigestSource] = [scanning, sources()[1], ScanningSource(sources()[2], endingWith: .fallBackToKeys)]
     let report = await DigestComparison(keyspace: "wales", revision: Revision(9), sources: nodes).run()
     #expect(report.nodes.map(\.rows) == [45, 45, 45] && VerifyReport(keyspaces: [report]).exit == .ok)
     let keyQueries = scanning.keyQueries.load(ordering: .relaxed)

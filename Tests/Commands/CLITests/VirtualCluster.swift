@@ -47,7 +47,8 @@ final class VirtualCluster {
   private var events: [(Node, ReplicaEvent)] = []
   private var isWritten = false
 
-  init() throws {
+  /// - Parameter down: the nodes that do not start.
+  init(level: UInt16 = Versions.featureLevel, down: [String] = []) throws {
     let members = nodes.enumerated().map { place, node in
       Member(
         replica: ReplicaID(UInt64(place + 1)), node: node.id, store: node.store.open(random: &random).store,
@@ -55,13 +56,15 @@ final class VirtualCluster {
     }
     let group = Genesis.Group(keyspace: Self.keyspace, group: GroupID(1), configuration: .init(members: members))
     let genesis = Genesis(
-      cluster: Identifier(high: 1, low: 1), epoch: 1, createdAt: .zero, featureLevel: Versions.featureLevel,
+      cluster: Identifier(high: 1, low: 1), epoch: 1, createdAt: .zero, featureLevel: level,
       nodes: nodes.map(\.file.mapNode).sorted { $0.name < $1.name }, groups: [group])
     for node in nodes {
       try node.store.createState(group.group, file: GroupRecord.foundingFile(group), genesis: genesis)
       try node.store.log.perform([.genesis(genesis)])
-      try start(node.id.name)
+      if !down.contains(node.id.name) { try start(node.id.name) }
     }
+    // A node that has just started waits for the missing voters.
+    if !down.isEmpty { run(for: .seconds(15)) }
     try #require(takesWrite())
   }
 
@@ -127,15 +130,16 @@ final class VirtualCluster {
 
   private func status(of node: Node) -> NodeStatus? {
     guard let replicas = node.process?.replicas else { return nil }
-    var detail = NodeStatus.Detail(warnings: [], groups: replicas.groupDetails(at: now))
-    detail.facts = replicas.statusFacts
+    let detail = NodeStatus.Detail(warnings: [], groups: replicas.groupDetails(at: now))
     let hello = replicas.hello(to: node.id)
-    return NodeStatus(
+    var status = NodeStatus(
       node: node.id.name, nation: node.file.nation, supplier: node.file.supplier, version: "", store: hello.store,
       cluster: hello.cluster, bootCount: 1, pid: 0, uptime: .zero, memory: 0, diskFree: 0, diskUsed: 0,
       isLowOnSpace: replicas.isLowOnSpace, fsyncAge: .zero, fsyncWorst: .zero, sqliteVersion: "", hasWALResetFix: true,
       notServing: replicas.reasonNotToServe(at: now), peers: replicas.peerStatus(at: now),
       groups: replicas.groupStatus(at: now), detail: detail)
+    status.facts = replicas.statusFacts
+    return status
   }
 
   // MARK: The network and the disks
@@ -201,6 +205,9 @@ final class VirtualCluster {
       events.append((node, .logDone(sequence: sequence)))
     case .state(let operation):
       if let done = try node.process?.worker.run(operation) { events.append((node, .stateDone(done))) }
+    case .read(let job):
+      guard let reader = try node.process?.worker.makeReader(job.group) else { return }
+      events.append((node, .readDone(ReadDone(id: job.id, group: job.group, result: reader.result(of: job.work)))))
     case .reply(_, let reply): if case .applied = reply.body { isWritten = true }
     default: break
     }

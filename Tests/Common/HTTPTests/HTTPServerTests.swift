@@ -106,7 +106,7 @@ private let close = "Connection: close\r\n"
   @Test("A field that is not UTF-8 is read as Latin-1, and sent back as it came")
   func latin1() throws {
     let head = Array("GET / HTTP/1.1\r\nHost: a\r\n\(close)X-Name: Si".utf8)
-    for (bytes, isText) in [([0xE2], true), ([0xC3, 0xA2], true), ([0x92], false)] as [([UInt8], Bool)] {
+    for (bytes, letter) in [([0xE2], "\u{e2}"), ([0xC3, 0xA2], "\u{e2}"), ([0x92], "\u{92}")] as [([UInt8], String)] {
       let seen = Mutex<HTTPHeaders>([:])
       try serving({ request, responder in
         seen.withLock { $0 = request.headers }
@@ -120,8 +120,7 @@ private let close = "Connection: close\r\n"
         #expect(client.received.firstRange(of: name) != nil)
       }
       let field = seen.withLock { $0.fields.last }
-      #expect(field?.isText == isText)
-      #expect(field?.value == "Si" + (isText ? "\u{e2}" : "\u{92}") + "n")
+      #expect(field?.value == "Si" + letter + "n")
     }
   }
 

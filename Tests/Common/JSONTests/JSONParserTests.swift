@@ -87,6 +87,16 @@ private func outcome(_ text: String) -> String { outcome(Array(text.utf8)) }
     #expect(outcome(text) == answer)
   }
 
+  @Test("A file may begin with a byte order mark, and UTF-16 is named as the cause", arguments: ["", "\u{FEFF}"])
+  func files(mark: String) throws {
+    let text = mark + #"{"name": "Siân"}"#
+    #expect(try JSONValue(file: Array(text.utf8)) == ["name": "Siân"])
+    for units in [text.utf16.map(\.littleEndian), text.utf16.map(\.bigEndian)] {
+      let error = #expect(throws: JSONError.self) { try JSONValue(file: units.withUnsafeBytes { Array($0) }) }
+      #expect(error?.reason == .badUTF8)
+    }
+  }
+
   @Test(
     "Bytes that are not UTF-8 are refused at the byte where they begin",
     arguments: [
@@ -95,7 +105,7 @@ private func outcome(_ text: String) -> String { outcome(Array(text.utf8)) }
       ([0x22, 0x5C, 0x6E, 0xC3, 0xA9, 0xE2, 0x82, 0x22], 5), ([0x22, 0xE2, 0x5C, 0x6E, 0x22], 1),
     ] as [([UInt8], Int)])
   func notUTF8(bytes: [UInt8], offset: Int) {
-    #expect(outcome(bytes) == "the string is not valid UTF-8 @\(offset)")
+    #expect(outcome(bytes) == "the text is not UTF-8: save it as UTF-8 @\(offset)")
   }
 
   @Test("Nesting is accepted to the limit and refused one beyond it, also a hundred thousand deep")

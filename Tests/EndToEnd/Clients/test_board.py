@@ -348,9 +348,11 @@ class Board(DeskTest):
         self.answer(page, "Duplicate", kept=kept[5:])
         expect(page.locator("#notice")).to_contain_text("Refused")
         self.assertEqual(self.get(task)["meta"]["versionId"], "1")
-        # A server of release 0.5.0 refuses the single request, so the page takes several steps.
-        page.route("**/$cancelEncounter", lambda route: route.fulfill(status=400, body="{}"), times=1)
-        self.answer(page, "Duplicate", kept=kept[5:])
+        # Joining a call of another nation takes several steps, and the task is stood down before the join is refused.
+        details = {"newPatient": {"resourceType": "Patient"}, "encounter": {"resourceType": "Encounter", "class": EMERGENCY}}
+        welsh = self.call("Offa's Dyke", "C2", self.post("Encounter/$openEncounter", service="wales/ZW1", **details)["encounter"])
+        expect(page.get_by_text("Offa's Dyke").first).to_be_visible()
+        self.answer(page, "Duplicate", kept=welsh[5:])
         expect(page.locator("#notice")).to_contain_text("waits again as")
         first = self.get(f"Task?dispatch-queue={self.service}")["entry"][0]["resource"]
         self.assertEqual(first["executionPeriod"], self.get(task)["executionPeriod"])

@@ -123,7 +123,7 @@ class OtherCalls(DeskTest):
         page.evaluate(CHANGE_EVENTS)
         empty = {"list": [], "page": 1, "pages": 1, "count": 0, "stood_down": 0, "latest_stood_down": [], "silent": []}
         for value, text in [
-            (None, "earlier release"),
+            (None, "has not listed these calls"),
             ({"missing": "withheld"}, "Your role may not read these calls"),
             ({"missing": "unchecked", "problem": "too slow"}, "could not be checked: too slow"),
             ({**empty, "silent": ["wales"]}, "no answer from wales"),

@@ -51,7 +51,7 @@ class SignInTest(DeskTest):
         subprocess.run([PROGRAM, "oidc", "refresh", self.folder / "first.conf"], check=True, capture_output=True)
         self.serve(self.first, "--oidc", "first.conf")
         self.serve(self.second, "--oidc", "second.conf")
-        # Like a server of 0.5.0, this one knows no sessions. It accepts the proxy's page, so only that keeps it from use.
+        # This server knows no sessions. It accepts the proxy's page, so only that keeps it from use.
         self.serve(self.older, "--other-server", self.proxy)
         self.write_from_manual("proxy.conf", "ini")
         self.start(f"{self.proxy}/ping", "oauth2-proxy", "--config", "proxy.conf")

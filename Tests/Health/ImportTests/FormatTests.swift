@@ -11,7 +11,7 @@ import Testing
 @Suite struct FormatTests {
   private static let patient = Person.ada.patient("p")
 
-  @Test("UTF-16 is read in either order, with a byte order mark and without", arguments: [true, false], [true, false])
+  @Test("UTF-16 is refused as a whole, with the advice to save it as UTF-8", arguments: [true, false], [true, false])
   func utf16(isLittleEndian: Bool, isMarked: Bool) async throws {
     let text =
       (isMarked ? "\u{FEFF}" : "") + Self.patient.replacing("Alex", with: "Zoë 𝄞").replacing(",", with: ",\r\n")
@@ -23,7 +23,13 @@ import Testing
       let shelf = Shelf()
       var input = TextInput("windows.json", bytes)
       input.partBytes = partBytes
-      #expect(try await shelf.take(input).isAllIn)
+      let report = try await shelf.take(input)
+      #expect(
+        report.stored == 0 && report.refusals.map { $0.issues[0].reason.hasSuffix("save the file as UTF-8") } == [true])
+
+      var marked = TextInput("marked.json", Array(text.utf8))
+      marked.partBytes = partBytes
+      #expect(try await shelf.take(marked).isAllIn)
       #expect(try shelf.resources()[0].json["name"]?[0]?["given"]?[0] == "Zoë 𝄞")
     }
   }
@@ -99,17 +105,12 @@ import Testing
     #expect(report.reasons == ["bomb.gz:1 tooLarge"] && report.stored == 1)
   }
 
-  @Test(
-    "A line with broken UTF-16 is refused, and the others go in",
-    arguments: [[0xD800], [0xDC00], [0xD800, 0xD800]] as [[UInt16]])
-  func brokenUTF16(units: [UInt16]) async throws {
-    let text = Self.patient.replacing("Mockley", with: "Mock~ley") + "\n" + Person.ben.patient("q") + "\n"
-    let bytes = text.utf16.flatMap { $0 == 0x7E ? units : [$0] }.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
-    let report = try await Shelf().take(TextInput("windows.ndjson", bytes))
+  @Test("A line in Latin-1 is refused, and the others go in")
+  func latin1() async throws {
+    let text = Self.patient.replacing("Mockley", with: "Möckley") + "\n" + Person.ben.patient("q") + "\n"
+    let report = try await Shelf().take(TextInput("windows.ndjson", text.unicodeScalars.map { UInt8($0.value) }))
     #expect(report.reasons == ["windows.ndjson:1 json"] && report.stored == 1)
-    #expect(report.refusals.first?.issues[0].reason.contains("UTF-16") == true)
-    // The file ends with half a UTF-16 code unit.
-    #expect(try await Shelf().take(TextInput("cut.ndjson", bytes + [0x7B])).refused == 2)
+    #expect(report.refusals.first?.issues[0].reason.contains("save it as UTF-8") == true)
   }
 
   @Test("A patient with texts of blanks is stored as it is, with warnings")

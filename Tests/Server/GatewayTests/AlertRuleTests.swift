@@ -32,7 +32,7 @@ struct AlertRuleTests {
     var status = NodeStatus.well
     let group = NodeStatus.GroupDetail(group: GroupID(1), writeRefusal: "", remembered: 0)
     status.detail = NodeStatus.Detail(warnings: [], groups: [group])
-    status.detail?.facts = facts
+    status.facts = facts
 
     var tls = Gateway.TLSState(expires: .zero, knowsRevocations: true)
     let token = AccessRules.Token(principal: Principal("b/token/web")!, roles: [], expires: .zero)

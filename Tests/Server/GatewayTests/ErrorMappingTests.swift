@@ -16,7 +16,7 @@ import QuartetWire
     (.compacted, 11, 400), (.futureRevision, 11, 400), (.unknownSession, 14, 503), (.acknowledgedBefore, 6, 409),
     (.requestReused, 6, 409), (.memoryFull, 8, 429), (.notServing, 14, 503), (.diskFull, 8, 429),
     (.unsupported, 12, 501), (.cancelled, 1, 499), (.connectionLost, 14, 503), (.unauthorised, 7, 403),
-    (.internal, 13, 500), (.noSpace, 8, 429),
+    (.internal, 13, 500), (.noSpace, 8, 429), (.undone, 6, 409), (.overRate, 8, 429),
   ]
 
   @Test("The table of reasons is complete")
@@ -31,7 +31,7 @@ import QuartetWire
       let response = GatewayError(error).response
       #expect(response.code == status)
       #expect(response.json["code"]?.int64 == Int64(code))
-      #expect(response.json["reason"]?.string == "\(failure)")
+      #expect(response.json["reason"]?.string == (failure == .overRate ? "overloaded" : "\(failure)"))
       #expect(response.json["explanation"]?.string == "why")
       #expect(response.json["message"] == response.json["error"])
       #expect(response.json["outcome"]?.string == outcome.description)

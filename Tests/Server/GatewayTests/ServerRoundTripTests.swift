@@ -40,7 +40,7 @@ private func exchange(_ address: Address, _ text: String) async throws -> String
     #expect(answers[3].contains(#""outcome":"notApplied"}"#))
   }
 
-  @Test("Of fields in Latin-1 only those that are used are looked at, and refused by name if they are no text")
+  @Test("No header is refused for its encoding")
   func latin1() async throws {
     let gateway = gateway(FakeCluster())
     let server = HTTPServer(address: .loopback(port: 0)) { gateway.handle($0, $1) }
@@ -53,8 +53,7 @@ private func exchange(_ address: Address, _ text: String) async throws -> String
     }
     #expect(try await answer("User-Agent", 0x92).hasPrefix("HTTP/1.1 200"))
     #expect(try await answer("X-Actor", 0xE2).hasPrefix("HTTP/1.1 200"))
-    let refused = try await answer("X-Actor", 0x92)
-    #expect(refused.hasPrefix("HTTP/1.1 400") && refused.contains("header 'x-actor' is not valid text"))
+    #expect(try await answer("X-Actor", 0x92).hasPrefix("HTTP/1.1 200"))
   }
 
   @Test("What the server itself refuses has every error's shape, and is notApplied only if each copy meets it")

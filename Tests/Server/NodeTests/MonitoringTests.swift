@@ -29,7 +29,7 @@ struct MonitoringTests {
     let status = NodeStatus(
       node: "c-1", nation: "wales", supplier: "C", version: "", store: .zero, cluster: .zero, bootCount: 1, pid: 1,
       uptime: .zero, memory: 0, diskFree: 0, diskUsed: 0, isLowOnSpace: false, fsyncAge: .zero, fsyncWorst: .zero,
-      sqliteVersion: "", hasWALResetFix: true, notServing: "", peers: [], groups: [], detail: nil)
+      sqliteVersion: "", hasWALResetFix: true, notServing: "", peers: [], groups: [])
     let peers = ["A1", "A2", "B1", "B2"].map {
       NodeOutageReporter.Peer(
         name: $0, supplier: String($0.prefix(1)), problem: $0 == "B2" ? nil : "gone", silentSince: .zero)

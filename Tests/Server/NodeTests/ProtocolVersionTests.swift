@@ -72,11 +72,8 @@ struct ProtocolVersionTests {
     log-level = "error"
     """
 
-  @Test(
-    "Each client is answered in the highest version that it knows: a status has its detail from version 2 on, its facts from 3 on",
-    arguments: [(1...1, 1), (1...2, 2), (1...3, 3), (1...4, 4), (1...5, 5), (1...6, 6), (1...7, 7), (2...10, 8)]
-      as [(ClosedRange<UInt16>, UInt16)])
-  func status(_ offered: ClosedRange<UInt16>, _ agreed: UInt16) throws {
+  @Test("A client that also knows other versions is answered in version 8", arguments: [1...8, 8...8, 8...10])
+  func status(_ offered: ClosedRange<UInt16>) throws {
     let node = try NodeServer.start(try NodeConfiguration(parsing: Self.settings), storage: .memory)
     defer {
       node.stop()
@@ -84,34 +81,31 @@ struct ProtocolVersionTests {
     }
     let client = try PlainClient(node.client)
     let greeting = try ClientReply(decoding: try client.ask(.hello(ClientHello(versions: offered, name: "test"))))
-    #expect(greeting.body == .hello(version: agreed))
+    #expect(greeting.body == .hello(version: 8))
     let bytes = try client.ask(.status)
-    // Bytes 1 and 2 of a reply, after its kind, hold its format version. The status format last changed in versions 4 and 8.
-    #expect(bytes[1...2] == [UInt8(agreed >= 8 ? 8 : min(agreed, 4)), 0])
+    // Bytes 1 and 2 of a reply, after its kind, hold its format version.
+    #expect(bytes[1...2] == [8, 0])
     guard case .status(let status) = try ClientReply(decoding: bytes).body else {
       Issue.record("no status")
       return
     }
     #expect(status.node == "solo")
-    #expect((status.detail != nil) == (agreed >= 2))
-    #expect((status.detail?.facts != nil) == (agreed >= 3))
-    #expect((status.detail?.facts?.callers != nil) == (agreed >= 4))
   }
 
-  @Test("Who has no version in common is told which ones there are")
-  func none() throws {
+  @Test("Who has no version in common is told which one there is, and what to do", arguments: [1...1, 1...7, 9...10])
+  func none(_ offered: ClosedRange<UInt16>) throws {
     let node = try NodeServer.start(try NodeConfiguration(parsing: Self.settings), storage: .memory)
     defer {
       node.stop()
       _ = node.wait()
     }
     let client = try PlainClient(node.client)
-    let reply = try ClientReply(decoding: try client.ask(.hello(ClientHello(versions: 9...10, name: "test"))))
+    let reply = try ClientReply(decoding: try client.ask(.hello(ClientHello(versions: offered, name: "test"))))
     guard case .failed(let failure) = reply.body else {
       Issue.record("it was greeted")
       return
     }
     #expect(failure.code == .unsupported)
-    #expect(failure.message.contains("1 to 8"))
+    #expect(failure.message.contains("8 to 8") && failure.message.contains("UPGRADE.md"))
   }
 }

@@ -35,7 +35,7 @@ import Testing
     let peer = try #require(try await node.client.cluster().nodes.first).peer
     let tunnel = try RawConnection(to: peer, as: nil, sending: bytes.bytes)
     while !tunnel.record.text.contains(isUsed ? peer : "ephemeral") { try await Task.sleep(for: .milliseconds(10)) }
-    let warnings = try #require(try await node.client.status(of: "ephemeral").detail).warnings
+    let warnings = try await node.client.status(of: "ephemeral").detail.warnings
     #expect(warnings.contains { $0.contains("only through relays") } == isUsed)
   }
 }

@@ -57,9 +57,8 @@ struct WrittenRequestTests {
     }
     let bodies: [(bytes: [UInt8], header: String)] = [
       (Array(text.utf8), #"content-type: Application/JSON+FHIR; charset="UTF-8"; fhirVersion=4.0"#),
-      (Array(text.utf8), "content-type: application/json;charset=ISO-8859-1"),
       (text.unicodeScalars.map { UInt8($0.value) }, "content-type: application/json;charset=ISO-8859-1"),
-      ([0xFF, 0xFE] + text.utf16.flatMap { [UInt8($0), 0] }, "content-type: application/json; charset=utf-16"),
+      ([0xEF, 0xBB, 0xBF] + text.utf8, "content-type: application/json"),
       (try gzipped("printf %s '\(text)'"), "content-encoding: gzip"),
     ]
     let bomb = try gzipped("head -c 3000000 /dev/zero")
@@ -69,6 +68,11 @@ struct WrittenRequestTests {
         #expect(answer.json?["name"]?[0]?["family"] == "Siân", "\(header): \(answer.text)")
       }
       #expect(try await caller.send("POST", "Patient", bytes: bomb, ["content-encoding: gzip"]).status == 413)
+      let utf16: [UInt8] = [0xFF, 0xFE] + text.utf16.flatMap { [UInt8($0), 0] }
+      for bytes in [utf16, text.unicodeScalars.map { UInt8($0.value) }] {
+        let answer = try await caller.send("POST", "Patient", bytes: bytes, ["content-type: application/json"])
+        #expect(answer.status == 400 && answer.text.contains("as UTF-8"), "\(answer.text)")
+      }
       for header in ["content-encoding: br", "content-type: application/json; charset=iso-8859-2"] {
         #expect(try await caller.send("POST", "Patient", bytes: Array(text.utf8), [header]).status == 415)
       }

@@ -53,28 +53,49 @@ struct ControlRowsTests {
     Genesis(cluster: .zero, epoch: 1, createdAt: .zero, featureLevel: level, nodes: [], groups: [])
   }
 
-  @Test("Finishing the upgrade and each later membership change raise the era once", arguments: [true, false])
-  func era(isOlderCommand: Bool) throws {
-    let genesis = genesis(level: 3)
-    func era(after change: ControlRows.Change) throws -> UInt32 {
-      let changes = isOlderCommand ? [change] : try read().raisingEra(with: [change], in: genesis)
-      #expect(try write(read().transaction(changes)))
-      if isOlderCommand, let missing = try read().missingEra(in: genesis) {
-        let transaction = try read().transaction([missing])
-        #expect(try write(transaction) && !write(transaction))
-      }
-      #expect(try read().missingEra(in: genesis) == nil)
-      return try read().era
+  /// Writes what the leader of `system` would write by itself, and returns the era.
+  private func settle(_ genesis: Genesis) throws -> UInt32 {
+    let overdue = try read().overdueChanges(in: genesis)
+    if !overdue.isEmpty {
+      let transaction = try read().transaction(overdue)
+      #expect(try write(transaction) && !write(transaction))
     }
-    #expect(try era(after: .group(keyspace: "wales", group(6))) == 0)
-    #expect(try era(after: .level(4)) == 1)
-    #expect(try era(after: .goals([])) == 1)
-    #expect(try era(after: .group(keyspace: "wales", group(7))) == 2)
+    #expect(try read().overdueChanges(in: genesis).isEmpty)
+    return try read().era
+  }
+
+  @Test("A cluster below level 5 raises itself, and each later membership change raises the era once", arguments: 1...4)
+  func era(level: UInt16) throws {
+    let genesis = genesis(level: level)
+    let first = try settle(genesis)
+    #expect(try first == genesis.era + 1 && read().level == 5)
+    #expect(try write(read().transaction([.goals([])])) && settle(genesis) == first)
+    let change = ControlRows.Change.group(keyspace: "system", try group(6))
+    #expect(
+      try write(read().transaction(read().raisingEra(with: [change], in: genesis))) && settle(genesis) == first + 1)
+    #expect(try write(read().transaction([change])) && settle(genesis) == first + 2)
+  }
+
+  @Test(
+    "A copy from before a membership change ends in an earlier era, although it raises itself too",
+    arguments: 0...2, [false, true])
+  func oldCopy(changesBefore: UInt64, wasFinishedByHand: Bool) throws {
+    let genesis = genesis(level: 1)
+    for number in 0..<changesBefore {
+      #expect(try write(read().transaction([.group(keyspace: "system", group(6 + number))])))
+    }
+    guard case .era(let ofCopy)? = try read().overdueChanges(in: genesis).last else {
+      Issue.record("the copy begins no era")
+      return
+    }
+    #expect(try write(read().transaction([.group(keyspace: "system", group(9))])))
+    if wasFinishedByHand { #expect(try write(read().transaction(read().raisingEra(with: [.level(5)], in: genesis)))) }
+    #expect(try settle(genesis) > ofCopy)
   }
 
   @Test("A new cluster is in era 1 without a row, so its first change begins era 2")
   func firstEra() throws {
-    #expect(try read().missingEra(in: genesis(level: 4)) == nil)
+    #expect(try read().overdueChanges(in: genesis(level: 5)).isEmpty)
     #expect(try read().raisingEra(with: [.group(keyspace: "wales", group(6))], in: genesis(level: 4)).last == .era(2))
   }
 

@@ -112,15 +112,12 @@ final class Bench {
   /// The process ends without warning and starts again.
   /// - Parameters:
   ///   - isAnswered: whether the peers answer its questions at once.
-  ///   - versions: what they speak.
   ///   - last: where their logs end, in term 2.
-  func restart(
-    isAnswered: Bool = true, versions: ClosedRange<UInt16> = Versions.protocolRange, last: UInt64 = 1
-  ) throws {
+  func restart(isAnswered: Bool = true, last: UInt64 = 1) throws {
     store.powerLoss()
     logDone = []
     (replicas, worker) = try Self.start(store, lowSpaceBytes, followerRest, trustsClock, at: now)
-    for number in UInt64(2)...3 { greet(number, last: last, versions: versions) }
+    for number in UInt64(2)...3 { greet(number, last: last) }
     if isAnswered { answerQuestions() }
   }
 
@@ -369,7 +366,7 @@ extension PeerFrame {
   /// What it tells of a disk.
   var spaceReport: SpaceReport? {
     switch self {
-    case .space(let report), .timedSpace(let report, _): report
+    case .timedSpace(let report, _): report
     default: nil
     }
   }

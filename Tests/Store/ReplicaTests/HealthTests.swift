@@ -88,15 +88,6 @@ import Testing
     #expect(bench.probes.count == 2 && lastReport(bench) == nil)
   }
 
-  @Test("A peer of protocol 4 gets neither probes nor reports")
-  func olderPeer() throws {
-    let bench = try probing()
-    bench.greet(3, versions: 1...4)
-    run(bench, tenths: 15)
-    #expect(lastReport(bench)?.unreachable == [Bench.nodes[1]])
-    #expect(!bench.frames.contains { if case .health = $0.frame { $0.node == Bench.nodes[2] } else { false } })
-  }
-
   @Test("A node that does not apply committed entries fails by its own word")
   func stall() throws {
     let bench = try Bench()
@@ -170,15 +161,6 @@ import Testing
       isReported.append(lastReport(bench)?.unreachable.contains(Bench.nodes[1]) == true)
     }
     #expect(isReported[0] && !isReported[30..<100].contains(true) && isReported[100...].contains(true))
-  }
-
-  @Test("A peer of protocol 5 is not sent the busy flag, which it cannot decode")
-  func busyForOlderPeer() throws {
-    let bench = try Bench()
-    bench.greet(3, versions: 1...5)
-    bench.replicas.clientPort = ClientPortState(isBusy: true)
-    run(bench, tenths: 1)
-    #expect(bench.frames.filter { $0.frame == .health(HealthReport(isBusy: true)) }.map(\.node) == [Bench.nodes[1]])
   }
 
   @Test(

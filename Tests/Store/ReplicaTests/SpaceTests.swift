@@ -23,7 +23,8 @@ struct SpaceTests {
   }
 
   private func hear(_ bench: Bench, from number: UInt64, isLow: Bool, free: UInt64 = 5) {
-    bench.feed(.received(LinkID(number), .space(SpaceReport(free: free, isLow: isLow))))
+    let clocks = ClockReading(running: bench.now, wall: bench.replicas.wallTime)
+    bench.feed(.received(LinkID(number), .timedSpace(SpaceReport(free: free, isLow: isLow), clocks)))
   }
 
   /// The code of the refusal; nil when the command went into the log.

@@ -23,15 +23,13 @@ private final class TruncatingNode {
   private var store: SQLiteNodeStore
   private let logged = Warnings()
 
-  init(level: UInt16 = 4, foundedAt: UInt16 = 1, cap: Int = 1 << 20, seed: UInt64 = 0) throws {
+  init(level: UInt16 = 4, cap: Int = 1 << 20, seed: UInt64 = 0) throws {
     files = MemoryFiles(seed: seed)
     script.level = level
     options.truncatedBytesMax = cap
     options.warn = { [logged] line in logged.lines.withLock { $0.append(line) } }
     store = try SQLiteNodeStore.open(directory: Self.directory, files: files, random: &random, options: options).1
-    var genesis = LogScript.genesis
-    genesis.featureLevel = foundedAt
-    try perform(.genesis(genesis))
+    try perform(.genesis(LogScript.genesis))
   }
 
   var warnings: [String] { logged.lines.withLock { $0 } }
@@ -106,16 +104,12 @@ struct TruncatedTests {
     #expect(try node.kept() == [isReadable ? [5, 6] : [3, 4, 5, 6]])
   }
 
-  @Test("Nothing changes on disk below level 4, but a snapshot of level 4 keeps older commands")
-  func levels() throws {
-    let node = try TruncatingNode(level: 3)
+  @Test("Commands of every level are kept", arguments: [1, 5] as [UInt16])
+  func levels(level: UInt16) throws {
+    let node = try TruncatingNode(level: level)
     try node.append(4)
     try node.perform(node.truncation(from: 4))
-    #expect(try node.version() == 3 && node.paths == [])
-    node.script.level = 4
-    try node.perform(node.install(commit: 2))
-    #expect(try node.version() == 4)
-    #expect(try node.kept() == [[3]])
+    #expect(try node.kept() == [[4, 5]])
   }
 
   @Test("After a loss of power at any moment they are in the log or kept, and only once", arguments: [true, false])
@@ -187,28 +181,6 @@ struct TruncatedTests {
     try node.perform(node.truncation(from: 2))
     #expect(node.paths.count == 256)
     #expect(node.warnings == ["deleted the saved copy of truncated log entries k2-1-2-ab to limit disk usage"])
-  }
-
-  @Test("raft.db gets version 4 with a genesis, a rebuild or an entry of level 4, also after a rollback")
-  func version() throws {
-    #expect(try TruncatingNode(foundedAt: 3).version() == 2)
-    #expect(try TruncatingNode(foundedAt: 4).version() == 4)
-
-    let rebuilt = try TruncatingNode(level: 3)
-    try rebuilt.append(39, term: 5)
-    rebuilt.script.level = 4
-    if case .install(let group, let description, let file, _) = rebuilt.install(commit: 40) {
-      try rebuilt.perform(.rebuild(group, description, stateFile: file))
-    }
-    #expect(try rebuilt.version() == 4)
-
-    let node = try TruncatingNode()
-    let write = LogOperation.write([node.script.append(node.group, term: 2, count: 3, bytes: 10)])
-    node.files.fillUp(atWrite: 1)
-    #expect(throws: StorageError.self) { try node.perform(write) }
-    node.files.makeRoom()
-    try node.perform(write)
-    #expect(try node.version() == 4)
   }
 
   @Test("raft.db keeps version 4 through later entries of level 3 and through a salvage")

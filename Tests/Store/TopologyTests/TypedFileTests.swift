@@ -31,14 +31,16 @@ import Testing
     #expect(throws: SettingsError.self) { try configuration("Ireland") }
   }
 
-  @Test("Every Unicode encoding is read, with and without a byte order mark", arguments: ["", "\u{FEFF}"])
+  @Test(
+    "UTF-8 is read and other encodings are refused, with and without a byte order mark", arguments: ["", "\u{FEFF}"])
   func encodings(mark: String) throws {
     func both<Unit: FixedWidthInteger>(_ units: [Unit]) -> [[UInt8]] {
       [units.map(\.littleEndian), units.map(\.bigEndian)].map { $0.withUnsafeBytes { Array($0) } }
     }
     let text = mark + Self.plain
-    for bytes in [Array(text.utf8)] + both(Array(text.utf16)) + both(text.unicodeScalars.map(\.value)) {
-      #expect(try NodeConfiguration(parsing: bytes) == NodeConfiguration(parsing: Self.plain))
+    #expect(try NodeConfiguration(parsing: Array(text.utf8)) == NodeConfiguration(parsing: Self.plain))
+    for bytes in both(Array(text.utf16)) + both(text.unicodeScalars.map(\.value)) {
+      #expect(problems(bytes).contains("save the file as UTF-8"))
     }
   }
 

@@ -117,15 +117,8 @@ extension Golden {
           cluster: id, nodes: nodes,
           keyspaces: [ClusterMap.Keyspace(name: "wales", group: GroupID(2), leader: "wales-1", term: 7)]))),
     reply("cluster", .cluster(ClusterMap(cluster: id, nodes: nodes, keyspaces: [])), version: 6, busy: ["wales-1"]),
-    reply("status", .status(status)),
-    reply("status", .status(detailedStatus), version: 2),
-    reply("status", .status(statusWithFacts), version: 3),
-    reply("status", .status(statusWithCallers), version: 4),
-    reply("status", .status(statusWithCertificates), version: 5),
-    reply("status", .status(withSnapshots(statusWithCertificates)), version: 6),
-    reply("status", .status(withFaults(statusWithCallers)), version: 7),
     reply("status", .status(withSettings(statusWithCallers)), version: 8),
-    reply("status-plaintext", .status(withSnapshots(statusWithCallers)), version: 6),
+    reply("status-full", .status(withSettings(withFaults(withSnapshots(statusWithCertificates)))), version: 8),
     reply("identity", .identity(identity)),
     reply("done", .done),
     reply("done", .done, version: 2, time: WallTime(milliseconds: 1_767_225_600_000)),
@@ -153,17 +146,8 @@ extension Golden {
     return Sample(name, reply, version: version)
   }
 
-  private static var undone: Failure {
-    var failure = Failure(code: .requestReused, outcome: .notApplied, message: "undone")
-    failure.isUndone = true
-    return failure
-  }
-
-  static var overRate: Failure {
-    var failure = Failure(code: .overloaded, outcome: .notApplied, message: "share")
-    failure.isOverRate = true
-    return failure
-  }
+  private static let undone = Failure(code: .undone, outcome: .notApplied, message: "undone")
+  private static let overRate = Failure(code: .overRate, outcome: .notApplied, message: "share")
 
   static var statusWithCallers: NodeStatus {
     var use = CallerUse(keyspace: "wales", name: "b/service/booking")
@@ -171,7 +155,7 @@ extension Golden {
     use.share = ResourceAmounts([.bytes: ResourceAmounts.unbounded, .sessions: 3])
     (use.refusals, use.met) = (7, [.sessions])
     var status = statusWithFacts
-    status.detail?.facts?.callers = [use]
+    status.facts.callers = [use]
     return status
   }
 
@@ -180,7 +164,7 @@ extension Golden {
     let chain = [true, false].map { CertificateReport.Part(keyHash: digest, from: from, until: until, isRevoked: $0) }
     let holder = CertificateReport.Holder(name: "b/service/booking", chain: chain, lastSeen: from, isGone: true)
     var status = statusWithCallers
-    status.detail?.facts?.certificates = CertificateReport(holders: [holder], overflowed: ["b/person/"])
+    status.facts.certificates = CertificateReport(holders: [holder], overflowed: ["b/person/"])
     return status
   }
 
@@ -198,8 +182,8 @@ extension Golden {
 
   private static func withFaults(_ status: NodeStatus) -> NodeStatus {
     var status = status
-    status.detail?.facts?.lacksFiles = true
-    status.detail?.facts?.stalledNodes = ["england-1"]
+    status.facts.lacksFiles = true
+    status.facts.stalledNodes = ["england-1"]
     return status
   }
 
@@ -208,14 +192,14 @@ extension Golden {
     var backup = BackupStatus()
     backup.keyspaces = [BackupStatus.Keyspace(name: "wales"), BackupStatus.Keyspace(name: "system")]
     backup.keyspaces[0].keys = [digest]
-    status.detail?.facts?.backup = backup
-    status.detail?.facts?.settings = SharedSettings(history: .seconds(60), others: [.init("raft.heartbeat", "50ms")])
+    status.facts.backup = backup
+    status.facts.settings = SharedSettings(history: .seconds(60), others: [.init("raft.heartbeat", "50ms")])
     return status
   }
 
   private static func withSnapshots(_ status: NodeStatus) -> NodeStatus {
     var status = status
-    status.detail?.facts?.snapshots = [
+    status.facts.snapshots = [
       SnapshotStatus(group: GroupID(2), phase: .verifying, progress: .init(percent: 42, timeLeft: .seconds(90))),
       SnapshotStatus(group: GroupID(3), phase: .preparing, progress: .init(percent: 0, timeLeft: nil)),
     ]
@@ -227,7 +211,7 @@ extension Golden {
     status.detail = NodeStatus.Detail(
       warnings: ["no room for the reserve"],
       groups: [NodeStatus.GroupDetail(group: GroupID(2), writeRefusal: "no leader is known", remembered: 2_500_000)])
-    status.detail?.featureLevel = 1
+    status.detail.featureLevel = 1
     return status
   }
 
@@ -245,7 +229,7 @@ extension Golden {
     facts.restored = Golden.restoredGenesis.restoration?.starts ?? []
     facts.tlsFailures = [.init(node: "scotland-1", cause: .revokedAuthority)]
     var status = detailedStatus
-    status.detail?.facts = facts
+    status.facts = facts
     return status
   }
 

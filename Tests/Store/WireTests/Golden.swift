@@ -112,7 +112,6 @@ enum Golden {
 
   private static let peers: [Sample] = [
     Sample("hello", PeerFrame.hello(hello)),
-    Sample("welcome", PeerFrame.welcome(hello)),
     Sample(
       "timed-welcome",
       PeerFrame.timedWelcome(
@@ -148,7 +147,6 @@ enum Golden {
     Sample("health-busy", PeerFrame.health(HealthReport(isBusy: true, isFull: true))),
     Sample("health", PeerFrame.health(HealthReport(unreachable: [NodeID("wales-1")!], isStalled: true, blockedGroups: [GroupID(2)]))),
     Sample("fragment", PeerFrame.fragment([1, 2, 3])),
-    Sample("space", PeerFrame.space(SpaceReport(free: 1 << 27, isLow: true))),
     Sample(
       "timed-space",
       PeerFrame.timedSpace(

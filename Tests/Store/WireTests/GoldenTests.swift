@@ -21,16 +21,6 @@ import QuartetWire
     #expect(read(Self.folder + "dump.txt") == Array(Self.dump.utf8), "dump.txt does not tell what the files hold")
   }
 
-  @Test("clients of earlier protocols are sent nothing of shares")
-  func earlierProtocols() {
-    let header = ReplyHeader(keyspace: "", revision: .zero, node: "", nation: "", cluster: .zero, term: 0)
-    let status = ClientReply(number: 1, header: header, body: .status(Golden.statusWithCallers))
-    let refusal = ClientReply(number: 1, header: header, body: .failed(Golden.overRate))
-    #expect([status, status.forProtocol3, status.forProtocol2, status.forProtocol1].map { $0.encoded[1] } == [4, 3, 2, 1])
-    let plain = ClientReply.Body.failed(Failure(code: .overloaded, outcome: .notApplied, message: "share"))
-    #expect([refusal.forProtocol3, refusal.forProtocol2, refusal.forProtocol1].allSatisfy { $0.body == plain })
-  }
-
   @Test("every golden file has its sample, and every format has a golden file")
   func complete() {
     let names = Golden.samples.map { $0.name + ".bin" }

@@ -176,14 +176,16 @@ extension Maker {
   }
 
   mutating func status() -> NodeStatus {
-    NodeStatus(
+    var status = NodeStatus(
       node: text(), nation: text(), supplier: text(), version: text(), store: identifier(), cluster: identifier(),
       bootCount: counter(), pid: u32(), uptime: interval(), memory: counter(), diskFree: counter(),
       diskUsed: counter(), isLowOnSpace: flag(), fsyncAge: interval(), fsyncWorst: interval(), sqliteVersion: text(),
       hasWALResetFix: flag(), notServing: text(),
       peers: list {
         NodeStatus.Peer(node: $0.text(), isConnected: $0.flag(), refusal: $0.text(), roundTrip: $0.interval())
-      }, groups: list { $0.groupStatus() }, detail: flag() ? statusDetail() : nil)
+      }, groups: list { $0.groupStatus() }, detail: statusDetail())
+    status.facts = statusFacts()
+    return status
   }
 
   mutating func statusDetail() -> NodeStatus.Detail {
@@ -192,15 +194,17 @@ extension Maker {
       groups: list { NodeStatus.GroupDetail(group: $0.group(), writeRefusal: $0.text(), remembered: $0.counter(), change: $0.text()) })
     detail.controlRevision = Revision(counter())
     detail.members = list { $0.clusterNode() }
-    guard flag() else { return detail }
+    return detail
+  }
+
+  private mutating func statusFacts() -> NodeStatus.Facts {
     var facts = NodeStatus.Facts()
     (facts.isDiskFull, facts.isRefusedByCluster) = (flag(), flag())
     facts.replicas = list {
       .init(group: $0.group(), serves: $0.flag(), hasLostEntries: $0.flag(), configurationIndex: $0.counter(), heard: [$0.text()])
     }
     facts.tlsFailures = list { .init(node: $0.text(), cause: $0.flag() ? .other : .revokedKey) }
-    detail.facts = facts
-    return detail
+    return facts
   }
 
   mutating func genesis() -> Genesis {

@@ -215,13 +215,11 @@ struct Maker {
     case 11: .admission(genesis(), ControlCopy(revision: Revision(counter()), rows: [.init(key: "c/", value: Array(text().utf8))]))
     case 12: .links(list { $0.identifier() })
     case 0: .hello(hello())
-    case 1: .welcome(hello())
     case 2: .refused(refusal())
     case 3: .snapshot(snapshotFrame())
     case 4:
       .digests(
         list { DigestReport(group: $0.group(), index: $0.index(), chainHead: $0.digest(), setHash: $0.digest()) })
-    case 5: .space(SpaceReport(free: counter(), isLow: flag()))
     case 7: .timedWelcome(hello(), clockReading())
     case 8: .timedSpace(SpaceReport(free: counter(), isLow: flag()), clockReading())
     case 6: .promises(list { StoreStart(store: $0.identifier(), bootCount: $0.counter()) }, list { $0.message() })

@@ -27,16 +27,6 @@ import QuartetWire
     #expect(lost == 0)
   }
 
-  @Test("the answer of 0.4.0 is read without its ancestors")
-  func ancestors() throws {
-    var maker = Maker(seed: 5)
-    let answer = Message(from: ReplicaID(1), to: ReplicaID(2), term: Term(3), body: .standing(maker.standing()))
-    let frame = PeerFrame.messages([GroupMessage(group: GroupID(1), message: answer)])
-    var bytes = frame.encoded + [1, 0, 0, 0] + [UInt8](repeating: 7, count: 32)
-    bytes[try #require(bytes.firstIndex(of: 13))] = 14
-    #expect(try PeerFrame(decoding: bytes) == frame)
-  }
-
   /// Lists are long enough that a stated smallest size that is one byte too great asks for more bytes than there are.
   @Test("a list of the smallest elements is no forged length")
   func smallestElements() throws {

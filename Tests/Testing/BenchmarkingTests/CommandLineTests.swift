@@ -15,7 +15,6 @@ struct CommandLineTests {
     #expect(
       try RunOptions(["--seconds=2 min", "--timeout", "1.5s", "--keys", "20,000", "--workload", "YCSB_A"]) == released)
     #expect(try RunOptions(["--clients", "1", "--clients", "2", "--json", "--json"]).clients == 2)
-    #expect(try RunOptions(["--nodes", "3"], of: .floor).nodes == 3)
   }
 
   @Test(arguments: BenchCommand.root.children.map(\.name))
@@ -27,7 +26,7 @@ struct CommandLineTests {
       guard case .perform(let command, let parsed) = try BenchCommand.parse(Array(words.dropFirst())) else {
         throw CancellationError()
       }
-      #expect(command.rawValue == name && parsed.unusedOptions.isEmpty)
+      #expect(command.rawValue == name)
       if command == .faults { _ = try FaultOptions(parsed) } else { _ = try RunOptions(command, parsed) }
     }
   }
@@ -44,7 +43,7 @@ struct CommandLineTests {
     "--tls-certificate a.pem", "--token-file t --cluster c", "--fhir http://fhir.example.org",
     "--fhir fhir.example.org",
     "--fhir https://a:b@fhir.example.org", "--require p99", "--require p99<250", "--require p999<1s",
-    "--require failed=none", "--require put.gap<1s", "--require=",
+    "--require failed=none", "--require put.gap<1s", "--require=", "--kills 3",
   ])
   func refuses(line: String) {
     #expect(throws: QuartetBenchmarking.UsageError.self) { try RunOptions(line.split(separator: " ").map(String.init)) }

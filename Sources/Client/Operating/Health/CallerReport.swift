@@ -8,16 +8,15 @@ package struct CallerReport: Sendable {
   package let lacksGrants: Bool
 
   package init(_ view: ClusterView) {
-    let told = view.nodes.compactMap { node in node.status?.detail?.facts?.callers.map { (node: node.name, uses: $0) } }
-    lacksGrants = view.nodes.contains { $0.status?.detail?.facts?.lacksGrants == true }
+    let told = view.nodes.compactMap { node in node.status.map { (node: node.name, uses: $0.facts.callers) } }
+    lacksGrants = view.nodes.contains { $0.status?.facts.lacksGrants == true }
     for keyspace in view.keyspaces {
       guard let leader = keyspace.leader?.node else {
         untold.append((keyspace.name, "it has no leader"))
         continue
       }
       guard let ofLeader = told.first(where: { $0.node == leader }) else {
-        untold.append(
-          (keyspace.name, "its leader \(leader) does not answer, or is older than 0.4.0 and has no quotas"))
+        untold.append((keyspace.name, "its leader \(leader) does not answer"))
         continue
       }
       // Usage figures come from the leader. Add the exceeded quotas (`met`) that other nodes recorded, because those

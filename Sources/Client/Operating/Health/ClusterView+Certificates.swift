@@ -8,7 +8,7 @@ extension ClusterView {
   ///
   /// A holder may not connect to every node, so a renewal counts as soon as one node has seen it.
   var certificateHolders: [CertificateReport.Holder] {
-    let all = nodes.flatMap { $0.status?.detail?.facts?.certificates?.holders ?? [] }
+    let all = nodes.flatMap { $0.status?.facts.certificates?.holders ?? [] }
     func rank(_ holder: CertificateReport.Holder) -> (Int, Int64, Int64) {
       (holder.isRevoked ? 0 : 1, holder.expires.milliseconds, holder.lastSeen.milliseconds)
     }

@@ -64,7 +64,7 @@ extension ClusterView {
     _ client: QuartetClient, _ cluster: ClusterFile, timeout: Interval = quickTimeout
   ) async -> ClusterView {
     let first = ClusterView(nodes: await answers(client, cluster.nodes, timeout: timeout))
-    var members: [ClusterMap.Node]? = first.bestInformed?.detail?.members
+    var members: [ClusterMap.Node]? = first.bestInformed?.detail.members
     // A node that answers in another's place gives no status, but still knows the members.
     if members == nil, first.nodes.contains(where: \.isOtherNode),
       let map = try? await client.cluster(timeout: timeout), !map.cluster.isZero
@@ -103,7 +103,7 @@ extension ClusterView {
   {
     let addresses = cluster.nodes.map(\.client)
     let mayLackRoom = answers.contains { node in
-      node.lacksRoom || node.status?.detail?.members.allSatisfy { addresses.contains($0.client) } == false
+      node.lacksRoom || node.status?.detail.members.allSatisfy { addresses.contains($0.client) } == false
     }
     return mayLackRoom ? await ask(client, cluster).lackOfRoom : [:]
   }

@@ -42,7 +42,7 @@ package struct ClusterView: Sendable {
   package let revoked: [String: NodeStatus.TLSFailure.Cause]
   /// The status with the newest control rows, of a node that is not revoked.
   let bestInformed: NodeStatus?
-  /// Its rows about nodes, goals and suppliers. Nodes of protocol 2 tell none.
+  /// Its rows about nodes, goals and suppliers.
   package let rows: ControlRows
   /// The nodes that follow a leader and have a change of members that these rows lack.
   var dissenters: [String]
@@ -57,11 +57,11 @@ package struct ClusterView: Sendable {
     let answers = NodeAnswer.ofOneCluster(all)
     let revoked = Self.revocations(answers)
     let informed = answers.filter { revoked[$0.name] == nil }.compactMap(\.status).filter {
-      $0.detail.map { $0.controlRevision > .zero && !$0.members.isEmpty } ?? false
+      $0.detail.controlRevision > .zero && !$0.detail.members.isEmpty
     }
     // A node that has left, or lags, lists members whose removal it has not seen.
     func rank(_ status: NodeStatus) -> (Revision, Int, Int) {
-      (status.detail?.controlRevision ?? .zero, -(status.detail?.members.count ?? 0), status.facts.rows.rows.count)
+      (status.detail.controlRevision, -status.detail.members.count, status.facts.rows.rows.count)
     }
     // Restored copies count revisions on their own, so changes of members decide first.
     let told = informed.map { (status: $0, rows: $0.controlRows) }

@@ -3,8 +3,7 @@ import QuartetBase
 import QuartetTopology
 import QuartetWire
 
-/// Describes what differs between nodes although it must be the same on all of them. A node that reports no value, as
-/// one of 0.7.0 does, is left out.
+/// Describes what differs between nodes although it must be the same on all of them.
 enum Disagreement {
   static func ofSettings(_ reports: [(node: String, settings: SharedSettings)]) -> [String] {
     var names: [String] = []
@@ -59,7 +58,7 @@ enum Disagreement {
 
 extension ClusterView {
   var settingWarnings: [String] {
-    Disagreement.ofSettings(nodes.compactMap { node in node.status?.facts.settings.map { (node.name, $0) } })
+    Disagreement.ofSettings(nodes.compactMap { node in node.status.map { (node.name, $0.facts.settings) } })
   }
 
   /// Warns of labels and supplier names that leave it open which voters can fail together.

@@ -15,7 +15,7 @@ package struct KeyspaceHealth {
     package var group: NodeStatus.Group
     package var facts: NodeStatus.ReplicaFacts
 
-    package var detail: NodeStatus.GroupDetail? { status.detail?.groups.first { $0.group == group.group } }
+    package var detail: NodeStatus.GroupDetail? { status.detail.groups.first { $0.group == group.group } }
     var era: UInt32 { Term(group.term).era }
   }
 

@@ -13,8 +13,8 @@ package enum FeatureLevel {
     guard silent.isEmpty else {
       throw .refused("no answer from \(WriteProblem.list(silent)): start, replace or remove each, then try again")
     }
-    let highest = nodes.compactMap(\.status?.detail?.featureLevel).max() ?? 1
-    let older = nodes.filter { $0.status?.detail?.featureLevel != highest }.map(\.file.name)
+    let highest = nodes.compactMap(\.status?.detail.featureLevel).max() ?? 1
+    let older = nodes.filter { $0.status?.detail.featureLevel != highest }.map(\.file.name)
     guard older.isEmpty else { throw .refused("upgrade \(WriteProblem.list(older)) first") }
     return highest
   }

@@ -27,21 +27,22 @@ struct JoiningNode {
       let start = "no node answers at \(text): start the new node with an empty data directory, then try again"
       throw OperatingError(.unavailable, "unavailable", "\(advice ?? start) (\(error.message))")
     }
-    guard let detail = status.detail, let id = NodeID(status.node), let nation = Nation(status.nation),
-      let supplier = Supplier(status.supplier)
-    else { throw OperatingError.refused("the node at \(text) runs a version too old to join a cluster: upgrade it") }
+    guard let id = NodeID(status.node), let nation = Nation(status.nation), let supplier = Supplier(status.supplier)
+    else {
+      throw OperatingError.refused("the node at \(text) reports an invalid name, nation or supplier")
+    }
     // Replaces a wildcard listen address with the host at which this command reached the node.
     func reachable(_ listed: String?) -> String {
       guard let own = listed.flatMap({ try? Address(parsing: $0) }) else { return "" }
       guard ["0.0.0.0", "::"].contains(own.host) else { return own.description }
       return address.with(port: own.port).description
     }
-    let own = detail.members.first { $0.name == status.node }
+    let own = status.detail.members.first { $0.name == status.node }
     node = NodeDescription(
       id: id, nation: nation, supplier: supplier, clientAddress: text, peerAddress: reachable(own?.peer),
       httpAddress: reachable(own?.http))
     store = status.store
-    level = detail.featureLevel
+    level = status.detail.featureLevel
     isBlank = status.cluster.isZero
     serves = status.notServing.isEmpty
   }
@@ -54,7 +55,7 @@ struct JoiningNode {
     for distance in UInt16(1)...2 where address.port > distance {
       let below = address.with(port: address.port - distance)
       guard let status = try? await client.status(at: "\(below)", timeout: .seconds(1)),
-        let own = status.detail?.members.first(where: { $0.name == status.node })
+        let own = status.detail.members.first(where: { $0.name == status.node })
       else { continue }
       for (kind, listed) in [("peer", own.peer), ("HTTP", own.http)]
       where (try? Address(parsing: listed))?.port == address.port {

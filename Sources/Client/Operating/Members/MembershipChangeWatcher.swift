@@ -58,7 +58,7 @@ struct MembershipChangeWatcher {
       if skipped.contains(keyspace.name) { return "" }
       guard let leader = keyspace.leader else { return "there is no leader" }
       if !keyspace.change.isEmpty { return keyspace.snapshotText ?? keyspace.change }
-      let known = leader.status.detail?.controlRevision ?? .zero
+      let known = leader.status.detail.controlRevision
       return known >= revision && Set(leader.group.voters) == wanted(in: keyspace.name)
         ? "" : "the leader has not begun the change"
     }

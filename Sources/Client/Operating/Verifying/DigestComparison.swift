@@ -43,7 +43,7 @@ package struct DigestComparison: Sendable {
   /// What the comparison is waiting for.
   enum Phase: Hashable, Sendable {
     case scanning
-    /// The slowest node cannot read its tables sequentially: it runs an older version, or has found a mismatch.
+    /// The slowest node cannot read its tables sequentially: it has found a mismatch.
     case checkingByKey(node: String)
     case locatingDifference(node: String)
   }
@@ -136,18 +136,10 @@ package struct DigestComparison: Sendable {
 
   /// - Parameter cursor: nil for the first slice.
   private func slice(from cursor: Key?, at source: any DigestSource) async -> Answer {
-    var query = DigestQuery(from: cursor ?? ScrubCursor.newTableScan.key, at: revision)
-    // A node before 0.6.0 takes a table scan's cursor for a key. With an empty range it answers nothing, and is then
-    // asked by key.
-    let isTableScan: Bool = ScrubCursor(query.range.start).isTableScan
-    if isTableScan { query.range.end = query.range.start }
+    let query = DigestQuery(from: cursor ?? ScrubCursor.newTableScan.key, at: revision)
     do throws(QuartetError) {
       var result = try await source.digest(of: keyspace, query)
-      if !isTableScan {
-        result.next = try Self.rest(of: query.range, after: result)?.start
-      } else if result == .empty {
-        result.next = Key([])
-      }
+      if !ScrubCursor(query.range.start).isTableScan { result.next = try Self.rest(of: query.range, after: result)?.start }
       return .success(result)
     } catch {
       return .failure(error)

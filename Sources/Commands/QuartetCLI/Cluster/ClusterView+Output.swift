@@ -160,7 +160,7 @@ extension ClusterView {
       JSONMember("fsync_worst_us", .integer(status.fsyncWorst.nanoseconds / 1_000)),
       JSONMember("sqlite_version", .string(status.sqliteVersion)),
       JSONMember("sqlite_wal_reset_fix", .bool(status.hasWALResetFix)),
-      JSONMember("warnings", .array((status.detail?.warnings ?? []).map { .string($0) })),
+      JSONMember("warnings", .array(status.detail.warnings.map { .string($0) })),
       JSONMember("requests_refused", .integer(status.facts.refusals)),
       JSONMember("leads", .array(leads(node.file.name).map { .string($0) })),
       JSONMember(

@@ -1,7 +1,6 @@
 import QuartetBase
 import QuartetEncounters
 import Glibc
-import QuartetImport
 import QuartetOperating
 import QuartetSystem
 
@@ -61,7 +60,7 @@ struct IndexKeyFile: Sendable {
   /// Nothing of the file is repeated in an error.
   static func read(_ bytes: [UInt8], _ path: String) throws(CommandFailure) -> IndexKeys {
     do throws(KeyFileError) {
-      return try IndexKeys(file: (try? BodyText.utf8(bytes, bytesMax: 1 << 20)) ?? bytes)
+      return try IndexKeys(file: bytes)
     } catch {
       throw .badData("\(path): \(error)")
     }

@@ -22,7 +22,7 @@ enum FHIRCommands {
     "import", "Import bundles, single resources or NDJSON files",
     discussion: """
       A file holds one JSON text (a resource, or a Bundle of type transaction, batch, collection, document, message or \
-      searchset), or one such text per line (NDJSON), in UTF-8 or UTF-16, optionally gzipped. Every resource is \
+      searchset), or one such text per line (NDJSON), in UTF-8, optionally gzipped. Every resource is \
       validated against the structure of FHIR R4. Invalid ones are reported by file, line, path and reason, and \
       skipped with everything that refers to them. Numbers are stored exactly as written, and extensions are kept. \
       Fields that R4 does not define are refused. Bundle entries are imported independently, whatever the bundle's \

@@ -7,7 +7,7 @@ enum TransactionFile {
   static func parse(_ bytes: [UInt8]) throws(CommandFailure) -> Transaction {
     let value: JSONValue
     do {
-      value = try JSONValue(parsing: bytes, limits: .input)
+      value = try JSONValue(file: bytes, limits: .input)
     } catch {
       throw .badData("the transaction is not valid JSON: \(error)")
     }

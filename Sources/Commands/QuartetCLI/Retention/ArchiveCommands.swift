@@ -106,10 +106,7 @@ extension EncounterDesk {
     let storage: ArchiveStorage = try archiveStorage(invocation.command.arguments)
     let cluster: RetentionClient<AnyKeyspace> = try retention()
     if !options.isPlan, try await !cluster.hasArchive() {
-      try confirm(
-        "This starts archiving. Services built with Quartet 0.4.0 or earlier will show records without their archived "
-          + "tasks, medicines and access log entries, and give no warning. "
-          + "If the archive's key is lost, so are the archived calls.")
+      try confirm("This starts archiving. If the archive's key is lost, so are the archived calls.")
     }
     let show: (@autoclosure () -> String) -> Void = progressLine()
     var printed: Int = 0

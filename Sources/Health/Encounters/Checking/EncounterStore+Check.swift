@@ -85,7 +85,7 @@ struct CheckRun<Store: KeyValueStore> {
   }
 
   private mutating func check(_ nation: Nation, _ onStep: (CheckStep) -> Void) async throws(EncounterError) {
-    try await pages.begin(nation)
+    pages.begin(nation)
     // For people, who can do without.
     let total = try? await store.store(of: nation).range(
       RangeQuery(range: .all, countOnly: true), options: ReadOptions(timeout: pages.reader.timeout)

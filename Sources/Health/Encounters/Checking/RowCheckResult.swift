@@ -6,7 +6,7 @@ struct RowCheckResult {
   /// Index rows that disagree with the stored resources.
   var rows: [IndexRowMismatch] = []
   /// Mismatches in the newer indexes: resources by patient, and patients by unaccented name. These do not count as
-  /// faults, because older clients do not maintain those indexes.
+  /// faults, because resources stored by earlier releases lack those indexes.
   var plainRows: [IndexRowMismatch] = []
   /// Slots that are busy without an appointment, keyed by the index row that should name the appointment.
   var idle: [Key: CheckFault] = [:]

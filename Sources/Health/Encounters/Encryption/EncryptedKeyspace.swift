@@ -162,7 +162,9 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
     let replacement = Transaction(
       compares: [Compare(key: Keys.indexKeys, relation: .equal, target: .modRevision(revision))],
       success: [.put(key: Keys.indexKeys, value: cipher.ownFingerprint, wantsPrevious: false)])
-    guard case .transaction(let result) = try await send(replacement, guardedBy: [], options).value else { return false }
+    guard case .transaction(let result) = try await send(replacement, guardedBy: [], options).value else {
+      return false
+    }
     return result.succeeded
   }
 

@@ -6,7 +6,7 @@ import Synchronization
 final class ClusterTimes: Sendable {
   enum ClusterTimeLookup {
     case time(Instant)
-    /// The nodes run an earlier version, which does not report the cluster time.
+    /// The keyspace reports no cluster time, as `MemoryKeyspace` does by default.
     case none
   }
 
@@ -37,8 +37,8 @@ final class ClusterTimes: Sendable {
 }
 
 extension EncounterStore {
-  /// Returns the cluster time, which governs claim expiry, queue order and response targets. Returns nil if the nodes
-  /// are too old a version to report it, in which case the caller's clock is used.
+  /// Returns the cluster time, which governs claim expiry, queue order and response targets. Returns nil if the
+  /// keyspace reports none, in which case the caller's clock is used.
   public func clusterTime(
     of nation: Nation, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> Instant? {
@@ -52,7 +52,7 @@ extension EncounterStore {
     return nil
   }
 
-  /// Returns the cluster time, or `stated` if the nodes are too old a version to report it.
+  /// Returns the cluster time, or `stated` if the keyspace reports none.
   ///
   /// Returns nil if no node answers. Falling back to a local clock that runs fast would make other clients' requests
   /// look abandoned.

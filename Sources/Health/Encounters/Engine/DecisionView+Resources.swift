@@ -211,7 +211,7 @@ extension DecisionView {
       }
       let owner = "\(staged.type)/\(staged.id)"
       for entry in before where !after.contains(where: { $0.key == entry.key }) { removed.append((entry, owner)) }
-      // An older program that wrote the version before left out rows of these kinds.
+      // A version that an earlier release stored may lack rows of these kinds.
       for entry in after
       where !before.contains(entry) || entry.isUntold || entry.key.isOfPlainSpelling || entry.key.isFiling || entry.key.isOfQueue {
         added.append((entry, owner))
@@ -224,8 +224,8 @@ extension DecisionView {
     return versions
   }
 
-  /// Writes a patient's rows of numbers again, though the record's change does not touch them: older clients understand less
-  /// of a number's system and status, and leave rows out.
+  /// Writes a patient's rows of numbers again, though the record's change does not touch them: a record stored by an
+  /// earlier release may lack some, because that release understood less of a number's system and status.
   private mutating func restate(_ entries: [IndexEntry], _ owner: String) throws(DecisionStop) {
     let registered = entries.filter { if case .claim(home, _, _) = $0.place { true } else { false } }
     try need(registered.flatMap { [$0.key, Keys.fence($0.key, owner)] })

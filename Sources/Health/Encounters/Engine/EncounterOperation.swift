@@ -43,7 +43,7 @@ public struct Performed<Result: RecordedResult>: Hashable, Sendable {
   public var revision: Revision?
   /// Whether the request had been carried out before, and this is what it gave then.
   public var isRepeat: Bool
-  /// The cluster's time at which it was asked for; nil where nodes of an earlier version tell none.
+  /// The cluster's time at which it was asked for; nil if the keyspace reports none.
   public var clusterTime: Instant?
   /// What the caller said instead, where that is more than a minute from it: the time on a paper form, or what a wrong clock showed.
   public var statedTime: Instant?

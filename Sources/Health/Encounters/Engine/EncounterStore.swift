@@ -33,7 +33,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
 
   /// - Parameters:
   ///   - secrets: the same for every process that works with the store, for ever.
-  ///   - clock: what requests must not be ahead of where nodes of an earlier version do not tell the cluster's time; nil: this
+  ///   - clock: what requests must not be ahead of if a keyspace reports no cluster time; nil: this
   ///     machine's.
   ///   - keyspace: the store of each nation.
   public init(secrets: IndexKeys, clock: (@Sendable () -> Instant)? = nil, keyspace: (Nation) -> Store) {

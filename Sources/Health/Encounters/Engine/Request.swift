@@ -16,7 +16,7 @@ public struct Request: Hashable, Sendable {
   public var correlation: Identifier
   public var agent: Agent
   /// When it happened, by the caller's clock. Claims, queues and targets go by the cluster's time all the same, as clocks of desks
-  /// are wrong; this one is kept in the request's record. Only where nodes of an earlier version tell no time it decides.
+  /// are wrong; this one is kept in the request's record. It decides only if the keyspace reports no time.
   public var at: Instant
   /// Typed in later, as from a paper form: ``at`` is the time on the form, and counts for targets and for repeat callers. Never more
   /// than ``aheadMax`` ahead of the cluster's time.

@@ -4,8 +4,8 @@ import QuartetIdentifiers
 import QuartetJSON
 import QuartetModel
 
-// Older clients do not recognise every code that marks a national number as verified. They index such a number as
-// unverified, and write no claim row to keep it unique. This file searches for such records before a number is stored.
+// Records stored by earlier releases can have a verified national number that is indexed as unverified, and that has no
+// claim row to keep it unique. This file searches for such records before a number is stored.
 
 extension RegisterPatient: StagedOperation {
   var recorded: R4.Patient? { patient }

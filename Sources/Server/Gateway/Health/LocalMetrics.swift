@@ -49,7 +49,7 @@ package final class LocalMetrics: Sendable {
   package func recordRequest(_ kind: RequestKind, failure: FailureCode?, took duration: Interval) {
     state.withLock { state in
       state.requests[kind.rawValue].durations.record(duration)
-      if let failure { state.requests[kind.rawValue].failures[failure, default: 0] += 1 }
+      if let failure { state.requests[kind.rawValue].failures[failure.counted, default: 0] += 1 }
     }
   }
 
@@ -72,7 +72,7 @@ package final class LocalMetrics: Sendable {
     for kind in RequestKind.allCases {
       // Write a sample for every failure code, even if its count is 0. Prometheus would miss the first failure if the
       // counter only appeared once it had happened.
-      for code in FailureCode.allCases {
+      for code in FailureCode.allCases where code.counted == code {
         text.sample(["kind": "\(kind)", "code": "\(code)"], state.requests[kind.rawValue].failures[code] ?? 0)
       }
     }
@@ -112,6 +112,17 @@ package final class LocalMetrics: Sendable {
     text.begin("peer_responding", .gauge, "Whether the peer is connected and has sent a message recently.")
     for peer in gauges.peers {
       text.sample(["peer": peer.name, "peer_supplier": peer.supplier], peer.isResponding ? 1 : 0)
+    }
+  }
+}
+
+extension FailureCode {
+  /// The code under which this failure is counted, so that one series shows all overload, and one all reused ids.
+  fileprivate var counted: FailureCode {
+    switch self {
+    case .overRate: .overloaded
+    case .undone: .requestReused
+    default: self
     }
   }
 }

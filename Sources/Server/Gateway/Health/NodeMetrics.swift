@@ -29,10 +29,10 @@ extension PrometheusText {
     writePeers(status.peers)
     writeGroups(status.groups)
     writeFollowers(status.groups)
-    if let detail = status.detail { writeDetail(detail, of: status.groups) }
+    writeDetail(status.detail, status.facts, of: status.groups)
   }
 
-  private mutating func writeDetail(_ detail: NodeStatus.Detail, of groups: [NodeStatus.Group]) {
+  private mutating func writeDetail(_ detail: NodeStatus.Detail, _ facts: NodeStatus.Facts, of groups: [NodeStatus.Group]) {
     begin("group_takes_writes", .gauge, "Whether the keyspace accepts new data, as far as this node knows.")
     for (group, more) in zip(groups, detail.groups) {
       sample(["keyspace": group.keyspace, "group": "\(group.group.rawValue)"], more.writeRefusal.isEmpty ? 1 : 0)
@@ -46,16 +46,16 @@ extension PrometheusText {
       UInt64(Limits.rememberedRequestsMax))
     single(
       "requests_refused_total", .counter, "Requests refused for lack of permission; the log names the callers.",
-      detail.facts?.refusals ?? 0)
+      facts.refusals)
     begin("share_met", .gauge, "1 for each quota that a caller exceeded at this node in the last five minutes.")
-    let met = (detail.facts?.callers ?? []).flatMap { use in use.met.map { [use.name, use.keyspace, $0.word] } }
+    let met = facts.callers.flatMap { use in use.met.map { [use.name, use.keyspace, $0.word] } }
     for labels in Set(met).sorted(by: { $0.lexicographicallyPrecedes($1) }) {
       sample(["caller": labels[0], "keyspace": labels[1], "resource": labels[2]], 1)
     }
-    if let left = detail.facts?.diskFullIn {
+    if let left = facts.diskFullIn {
       single("disk_full_in_seconds", .gauge, "Time until disk space is low, at the last day's rate.", left.seconds)
     }
-    if let backup = detail.facts?.backup {
+    if let backup = facts.backup {
       single("backup_lag_seconds", .gauge, "How far this node's backup lags behind writes.", backup.lag.seconds)
     }
     single("node_warnings", .gauge, "Warnings in the node's status; 'quartet cluster status' shows them.", detail.warnings.count)

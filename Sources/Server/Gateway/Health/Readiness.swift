@@ -22,8 +22,8 @@ enum Readiness {
   }
 
   private static func writeReasons(_ answer: StatusProbe.Answer?) -> [String] {
-    guard let status = answer?.status, let details = status.detail?.groups else { return [] }
-    return zip(status.groups, details).filter { !$1.writeRefusal.isEmpty }
+    guard let status = answer?.status else { return [] }
+    return zip(status.groups, status.detail.groups).filter { !$1.writeRefusal.isEmpty }
       .map { "keyspace \($0.keyspace) takes no writes: \($1.writeRefusal)" }
   }
 

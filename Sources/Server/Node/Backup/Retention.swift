@@ -36,9 +36,8 @@ struct Retention: Sendable {
       do {
         let facts = try await client.status(of: member.name, timeout: .seconds(2)).facts
         if let backup = facts.backup { writers.append(backup) }
-        guard let settings = facts.settings else { continue }
         // That member keeps history for ever. Status names it.
-        guard let history = settings.history else { return }
+        guard let history = facts.settings.history else { return }
         longest = max(longest, history)
       } catch {
         silent.append(member.name)

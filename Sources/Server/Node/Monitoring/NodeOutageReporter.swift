@@ -81,7 +81,7 @@ struct NodeOutageReporter {
   /// Tracks leaders that refuse writes, for example because of full disks. A missing leader is logged separately.
   private mutating func reviewWrites(_ status: NodeStatus, at now: Moment) {
     guard status.groups.allSatisfy({ !$0.leader.isEmpty }) else { return }
-    let refusing = zip(status.groups, status.detail?.groups ?? []).filter { !$1.writeRefusal.isEmpty }
+    let refusing = zip(status.groups, status.detail.groups).filter { !$1.writeRefusal.isEmpty }
     let problem: String? = refusing.first.map {
       "writes fail in \(Self.names(refusing.map(\.0), of: status)): \($1.writeRefusal)"
     }

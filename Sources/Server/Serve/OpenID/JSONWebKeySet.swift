@@ -19,8 +19,8 @@ package struct JSONWebKeySet: Sendable {
 
   /// Skips the keys that it cannot use, because providers also list keys for encryption and for other algorithms.
   package init(parsing bytes: [UInt8], of issuer: String) throws(Unusable) {
-    guard let listed = (try? JSONValue(parsing: TypedText.decode(bytes)))?["keys"]?.array else {
-      throw Unusable(description: "is not a JWKS: it must be the JSON at the provider's 'jwks_uri'")
+    guard let listed = (try? JSONValue(file: bytes))?["keys"]?.array else {
+      throw Unusable(description: "is not a JWKS: it must be the JSON at the provider's 'jwks_uri', saved as UTF-8")
     }
     guard listed.count <= Self.keysMax else { throw Unusable(description: "has more than \(Self.keysMax) keys") }
     for entry in listed where Self.isForSignatures(entry, of: issuer) {

@@ -25,9 +25,9 @@ struct ControlState: Sendable {
   /// The metadata last read from the local replica. `ownAsOf` is a moment at which it was known to be current.
   var own: ControlCopy?
   var ownAsOf: Moment?
-  /// The era (membership change number) in the local replica's metadata. Older programs change the members without
-  /// incrementing the era, and `eraCommand` is then the write that increments it.
+  /// The era (membership change number) in the local replica's metadata.
   var ownEra: UInt32 = 0
+  /// The write of that metadata's `overdueChanges`, if it has any.
   var eraCommand: Command?
   var reading: (job: UInt64, revision: Revision, asOf: Moment?)?
   /// Why the local replica's metadata cannot be used, or empty if it can.

@@ -19,7 +19,7 @@ public struct Dispute: Hashable, Sendable {
 }
 
 extension DigestReport {
-  /// A report that asks the leader for a new digest comparison (protocol 2 and later). Index zero marks it, because no
+  /// A report that asks the leader for a new digest comparison. Index zero marks it, because no
   /// real digest has that index.
   static func request(_ group: GroupID) -> DigestReport {
     DigestReport(group: group, index: .zero, chainHead: .zero, setHash: .zero)

@@ -185,11 +185,9 @@ private enum QuotaRefusal {
         "\(name) exceeded its quota of \(resource.title) in '\(keyspace)' (\(resource.text(of: amount)))"
       case .keyspace(let resource): "'\(keyspace)' has no room for more \(resource.title)"
       }
-    var failure = Failure(
-      code: .overloaded, outcome: .notApplied,
+    return Failure(
+      code: exceededResource == .bytes ? .overRate : .overloaded, outcome: .notApplied,
       message: "\(reason): try again later. 'quartet cluster callers' shows each caller's usage")
-    failure.isOverRate = exceededResource == .bytes
-    return failure
   }
 }
 

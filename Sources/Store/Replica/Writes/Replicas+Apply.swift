@@ -244,11 +244,9 @@ extension Replicas {
 extension Failure {
   /// The answer to a request that is remembered from before the restore, as `Remembered.undone`.
   fileprivate static func undone(at revision: Revision) -> Failure {
-    var failure = Failure(
-      code: .requestReused, outcome: .notApplied,
+    Failure(
+      code: .undone, outcome: .notApplied,
       message: "the request was applied at revision \(revision), but a restore has undone it. It will not run again: "
         + "check what effects it had before you send it under a new id")
-    failure.isUndone = true
-    return failure
   }
 }

@@ -147,15 +147,4 @@ import Testing
     #expect(try await surgery.store.encounters(of: surgery.id("p")).count == 1)
     #expect(try await surgery.findings() == [])
   }
-
-  @Test("A batch that fitted into one transaction before 0.3.0 is still stored, and the record stays whole")
-  func largestBatch() async throws {
-    try await surgery.take([Made.patient("p", "Isaura", 1)], from: nil)
-    let agent = Agent(user: "import", role: "", organisation: "", software: "tests")
-    try await surgery.store.perform(
-      StoreResources(at: .england, (0..<60).map { Made.allergy("a\($0)", of: Made.to("p")) }),
-      as: Request(by: agent, at: FHIRCommands.now(), deadline: .seconds(600)))
-    #expect(try await surgery.store.nationsToRebuild() == [.england])
-    #expect(try await surgery.record(#require(ResourceID("p"))).resources.count == 61)
-  }
 }

@@ -79,7 +79,9 @@ struct WrongKeyTests {
       },
     ]
     #expect(refusals.allSatisfy { $0?.code == .wrongIndexKeys && $0?.outcome == .notApplied })
-    let plain = await #expect(throws: QuartetError.self) { try await desk.store(of: .england).put("r/Patient/1", "Ada") }
+    let plain = await #expect(throws: QuartetError.self) {
+      try await desk.store(of: .england).put("r/Patient/1", "Ada")
+    }
     #expect(plain?.code == .wrongDataKeys)
     #expect(traffic.writeCount == 0)
     #expect(traffic.keysRead.allSatisfy { $0 == Keys.indexKeys || Keys.requests.contains($0) })

@@ -74,7 +74,7 @@ struct LargeRequestTests {
     try await ward.run(AmendPatient(known, to: try patient("Quillfeather")))
     let duplicate = try await ward.run(RegisterPatient(at: .england, try patient("Quillfeather"))).id
     try await ward.run(MergePatients(duplicate, into: known))
-    for task in tasks { try await ward.run(CancelTask(task, reason: "a hoax")) }
+    for task in tasks { try await ward.run(StandDown(task, reason: "a hoax")) }
     try await ward.run(MarkEnteredInError(encounter, reason: "a hoax"))
     try await expectWholeIndex()
   }

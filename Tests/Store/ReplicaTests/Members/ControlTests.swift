@@ -210,14 +210,14 @@ struct ControlTests {
     #expect(bench.replicas.peersToDial.last?.addresses == ["wales-1:1"])
   }
 
-  @Test("Entries carry the level of the rows, and never one that the program lacks", arguments: [1, 2] as [UInt16])
+  @Test("Entries carry the level of the rows, and never one that the program lacks", arguments: [5, 6] as [UInt16])
   func level(program: UInt16) throws {
     bench.replicas.configuration.featureLevel = program
-    bench.feed(.admitted(bench.genesis, try rows(more: [.level(2)])))
+    bench.feed(.admitted(bench.genesis, try rows(more: [.level(6)])))
     bench.elect()
     let entry = bench.replicas.groups[0].raft.entries(from: LogIndex(2), through: LogIndex(2), bytesMax: .max).first
     #expect(entry?.header.featureLevel == program)
-    #expect(bench.replicas.controlWarnings.isEmpty == (program == 2))
+    #expect(bench.replicas.controlWarnings.isEmpty == (program == 6))
   }
 
   @Test("The time left follows from the pace so far")

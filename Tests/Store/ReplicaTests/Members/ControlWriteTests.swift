@@ -12,54 +12,33 @@ import Testing
 struct ControlWriteTests {
   private let own = "health/person/on-call"
 
-  private func refusal(_ changes: [ControlRows.Change], after before: [ControlRows.Change] = [], level: UInt16 = 2)
-    throws
-    -> String?
-  {
+  private func refusal(_ changes: [ControlRows.Change], after before: [ControlRows.Change] = []) throws -> String? {
     let rows = ControlRows().transaction(before).success.compactMap { operation -> ControlCopy.Row? in
       if case .put(let key, let value, _) = operation { .init(key: key, value: value.bytes) } else { nil }
     }
-    let check = ControlWriteCheck(
-      copy: ControlCopy(revision: Revision(2), rows: rows), rows: try ControlRows(rows), level: level)
+    let check = ControlWriteCheck(copy: ControlCopy(revision: Revision(2), rows: rows), rows: try ControlRows(rows))
     let command = Command(envelope: Envelope(), body: .transaction(ControlRows().transaction(changes)))
     return check.refusal(
       of: command, by: Caller(try #require(Principal(own)), hasAdministratorsCertificate: true, keys: [.zero]))?
       .message
   }
 
-  @Test("Nothing that older nodes would ignore is written below level 2")
-  func level() throws {
-    let grant = ControlRows.Change.grant(own, roles: ["administrator"])
-    #expect(try refusal([grant], level: 1)?.contains("upgrade --finish") == true)
-    #expect(try refusal([grant, .level(2)], level: 1) == nil)
-  }
-
-  @Test("A drain needs level 4, and can be deleted")
+  @Test("A drain can be deleted")
   func drain() throws {
     let drain = ControlRows.Change.drain(.supplier("b"), DrainRow(name: "B", by: own, at: .zero, nodes: []))
-    #expect(try refusal([drain], level: 3)?.contains("needs feature level 4") == true)
-    #expect(try refusal([drain], level: 4) == nil)
-    #expect(try refusal([.deletion(.drain(.supplier("b")))], after: [drain], level: 4) == nil)
+    #expect(try refusal([drain]) == nil)
+    #expect(try refusal([.deletion(.drain(.supplier("b")))], after: [drain]) == nil)
   }
 
-  @Test("The era needs level 4, and neither falls nor leaps")
+  @Test("The era neither falls nor leaps")
   func era() throws {
-    #expect(try refusal([.era(1)], level: 3)?.contains("needs feature level 4") == true)
-    #expect(try refusal([.level(4), .era(1)], level: 3) == nil)
-    #expect(try refusal([.era(6)], after: [.era(5)], level: 4) == nil)
+    #expect(try refusal([.era(6)], after: [.era(5)]) == nil)
     for change in [ControlRows.Change.era(4), .era(2_000_000), .era(.max), .deletion(.era)] {
-      #expect(try refusal([change], after: [.era(5)], level: 4)?.contains("corrupt") == true)
+      #expect(try refusal([change], after: [.era(5)])?.contains("corrupt") == true)
     }
   }
 
-  @Test("A role's share needs level 3")
-  func share() throws {
-    let role = ControlRows.Change.role(Role("bulk", [], share: ResourceAmounts([.sessions: 5])))
-    #expect(try refusal([role], level: 2)?.contains("needs feature level 3") == true)
-    #expect(try refusal([role], level: 3) == nil)
-  }
-
-  @Test("A keyspace is ruled at home only at level 3, and an older command cannot give a node a vote there")
+  @Test("No write gives a vote in a local quorum to a node that was not chosen")
   func homeRule() throws {
     let members = (1...2).map {
       #"{"replica":\#($0),"node":"n-\#($0)","store":"\#(Identifier(high: 1, low: UInt64($0)))","role":"voter"}"#
@@ -68,11 +47,10 @@ struct ControlWriteTests {
       let text = #"{"members":[\#(members.joined(separator: ","))],"home":{"rule":"wales","voters":[\#(chosen)]}}"#
       return [.group(keyspace: keyspace, try GroupRow(from: Array(text.utf8)))]
     }
-    #expect(try refusal(row(chosen: "1,2"), level: 2)?.contains("needs feature level 3") == true)
-    #expect(try refusal(row(chosen: "1,2,3"), level: 3) == nil)
-    #expect(try refusal(row(chosen: "1"), level: 3)?.contains("use a newer 'quartet'") == true)
+    #expect(try refusal(row(chosen: "1,2,3")) == nil)
+    #expect(try refusal(row(chosen: "1"))?.contains("could break its local quorum") == true)
     let misplaced = try row(chosen: "1,2", keyspace: "system")
-    #expect(try refusal(misplaced, after: [.level(3)], level: 3)?.contains("corrupt") == true)
+    #expect(try refusal(misplaced, after: [.level(3)])?.contains("corrupt") == true)
   }
 
   @Test("No change locks its writer out")

@@ -137,17 +137,18 @@ struct EraTests {
     #expect(bench.replicas.links.refusals.isEmpty == isLaterEra)
   }
 
-  @Test("From then on it has no link to a program that knows no eras")
-  func olderProgram() throws {
+  @Test(
+    "A program of an earlier protocol is refused for that, but an old copy is refused as one", arguments: [1, 4, 7])
+  func olderProgram(version: UInt16) throws {
     let bench = try Bench()
-    try bench.restart(versions: 1...4)
-    bench.feed(.linkClosed(LinkID(3)))
-    bench.greet(3)
-    #expect(bench.replicas.links.nodes == Array(Bench.nodes[1...]))
-    bench.receive(from: 3, term: era, beat)
-    bench.greet(2, versions: 1...4)
-    #expect(bench.replicas.links.nodes == [Bench.nodes[2]])
-    #expect(bench.replicas.links.refusals.map(\.why.refusal) == [.version(5...Versions.protocolRange.upperBound)])
+    for link in UInt64(2)...3 { bench.feed(.linkClosed(LinkID(link))) }
+    bench.replicas.ledger.acknowledged(Bench.storeID(3), Bench.group, LogIndex(40))
+    for peer in UInt64(2)...3 { bench.greet(peer, last: 4, versions: 1...version) }
+    let shrank = PeerRefusal.logShrank(group: Bench.group, acknowledged: LogIndex(40), last: LogIndex(4))
+    #expect(bench.replicas.links.nodes.isEmpty)
+    #expect(bench.replicas.links.refusals.map(\.why.refusal) == [.version(Versions.protocolRange), shrank])
+    bench.greet(2, last: 4, versions: 1...8)
+    #expect(bench.replicas.links.nodes == [Bench.nodes[1]])
   }
 
   @Test("It learns no era from a disk of another cluster")

@@ -27,7 +27,7 @@ struct PeerLedgerTests {
     store: Identifier? = nil, cluster: Identifier? = nil, boot: UInt64 = 3, nonce: UInt64 = 1, last: UInt64 = 100
   ) -> PeerHello {
     PeerHello(
-      versions: 1...1, featureLevel: 1, cluster: cluster ?? self.cluster, epoch: 1, node: NodeID("wales-1")!,
+      versions: Versions.protocolRange, featureLevel: 1, cluster: cluster ?? self.cluster, epoch: 1, node: NodeID("wales-1")!,
       store: store ?? self.store, bootCount: boot, nonce: Identifier(high: nonce, low: 0),
       electionMin: .milliseconds(300), callee: own,
       logs: [PeerHello.LogEnd(group: group, last: EntryID(index: LogIndex(last), term: Term(2)))])

@@ -123,12 +123,6 @@ struct SurvivorTests {
     }
   }
 
-  @Test("A client of protocol 1 cannot be told that the age is uncertain, so it is refused")
-  func protocol1() throws {
-    let reply = try read(try survivor(Self.hour), maxAge: Self.hour * 2)
-    #expect(reply.staleness != nil && reply.forProtocol1.failure?.code == .tooStale)
-  }
-
   @Test("A read that waits for a leader that is gone is answered with a least age", arguments: [true, false])
   func leaderGoes(isForgotten: Bool) throws {
     let bench = try follower()

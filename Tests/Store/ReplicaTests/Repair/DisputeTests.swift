@@ -61,11 +61,11 @@ struct DisputeTests {
     #expect(bench.replicas.whyNotServing(0) == nil)
   }
 
-  @Test("A follower asks a leader of protocol 2 to compare again", arguments: [UInt16(1), 2])
-  func asks(version: UInt16) throws {
-    try bench.restart(versions: 1...version)
+  @Test("A follower asks its leader to compare again")
+  func asks() throws {
+    try bench.restart()
     follow(forTenths: 15)
-    #expect(reports == (version == 2 ? [.request(Bench.group)] : []))
+    #expect(reports == [.request(Bench.group)])
   }
 
   @Test("A leader that is asked twice extends its log to one comparison")

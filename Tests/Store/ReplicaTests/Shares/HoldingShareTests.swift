@@ -19,7 +19,7 @@ struct HoldingShareTests {
     leader.commit()
     let failures = numbers.compactMap { leader.reply(to: $0)?.failure }
     #expect(failures.count == 7 && leader.header.sessions == 3)
-    #expect(failures.allSatisfy { $0.code == .overloaded && $0.outcome == .notApplied && !$0.isOverRate })
+    #expect(failures.allSatisfy { $0.code == .overloaded && $0.outcome == .notApplied })
     #expect(try leader.run(body, by: dispatch).failure == nil)
     let resource = try #require(body.openedResource)
     #expect(leader.use(of: booking)?.used[resource] == 3 && leader.use(of: booking)?.met == [resource])
@@ -67,9 +67,9 @@ struct HoldingShareTests {
     #expect(leader.header.sessions == 1 && leader.use(of: dispatch)?.used[.sessions] == 1)
   }
 
-  @Test("From feature level 3 on, the leases of such a name leave room for others", arguments: [2, 3] as [UInt16])
-  func uncountedLeases(level: UInt16) throws {
-    let leader = try ShareBench([.leases: Limits.sessionsMax, .bytes: 1 << 30], level: level)
+  @Test("The leases of such a name leave room for others")
+  func uncountedLeases() throws {
+    let leader = try ShareBench([.leases: Limits.sessionsMax, .bytes: 1 << 30])
     for number in 1...Limits.sessionsMax / 2 {
       leader.send(.lease, by: booking)
       if number.isMultiple(of: 500) { leader.commit() }
@@ -77,7 +77,7 @@ struct HoldingShareTests {
     #expect(try leader.run(.lease, by: dispatch).failure?.code == .memoryFull)
     try leader.change([Self.shuttingOut[0]])
     leader.wait(.milliseconds(200))
-    #expect(try (leader.run(.lease, by: dispatch).failure == nil) == (level == 3))
+    #expect(try leader.run(.lease, by: dispatch).failure == nil)
     #expect(leader.use(of: booking)?.used[.leases] == Limits.sessionsMax / 2)
   }
 

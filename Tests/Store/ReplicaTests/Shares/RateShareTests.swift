@@ -26,7 +26,7 @@ struct RateShareTests {
   func refills() throws {
     let leader = try slowLeader()
     let failure = try #require(try flood(leader, by: booking))
-    #expect(failure.code == .overloaded && failure.outcome == .notApplied && failure.isOverRate)
+    #expect(failure.code == .overRate && failure.outcome == .notApplied)
     #expect(failure.message.contains("b/service/booking exceeded its quota of written bytes in 'england'"))
     let last = leader.lastIndex
     #expect(try leader.run(.put(), by: booking).failure != nil && leader.lastIndex == last)
@@ -47,7 +47,7 @@ struct RateShareTests {
       let leader = try slowLeader()
       #expect(try leader.run(.transaction(failing), by: booking).failure == nil)
       #expect(try leader.run(second, by: booking).failure == nil)
-      #expect(try leader.run(.put(), by: booking).failure?.isOverRate == true)
+      #expect(try leader.run(.put(), by: booking).failure?.code == .overRate)
     }
   }
 
@@ -88,9 +88,9 @@ struct RateShareTests {
     let last = leader.lastIndex
     let again = try leader.run(.put(), named, by: booking)
     #expect(again.body == first.body && again.header.revision == first.header.revision && again.failure == nil)
-    #expect(try leader.run(.put(bytes: 2), named, by: booking).failure?.code == .overloaded)
+    #expect(try leader.run(.put(bytes: 2), named, by: booking).failure?.code == .overRate)
     let skipped = Envelope(session: session, sequence: 4, lowestUnacknowledged: 1)
-    #expect(try leader.run(.put(), skipped, by: booking).failure?.code == .overloaded)
+    #expect(try leader.run(.put(), skipped, by: booking).failure?.code == .overRate)
     #expect(leader.lastIndex == last)
   }
 
@@ -101,11 +101,11 @@ struct RateShareTests {
     let session = try leader.open(.session, by: booking)
     try #require(try flood(leader, by: booking) != nil)
     #expect(try leader.run(.transaction(Transaction(.renew(own))), by: booking).failure == nil)
-    #expect(try leader.run(.transaction(Transaction(.renew(own))), by: booking).failure?.code == .overloaded)
+    #expect(try leader.run(.transaction(Transaction(.renew(own))), by: booking).failure?.code == .overRate)
     leader.wait(.milliseconds(500))
     try #require(try flood(leader, by: booking) != nil)
     #expect(try leader.run(.transaction(Transaction(.renew(own))), by: booking).failure == nil)
-    #expect(try leader.run(.transaction(Transaction(.renew(others))), by: booking).failure?.code == .overloaded)
+    #expect(try leader.run(.transaction(Transaction(.renew(others))), by: booking).failure?.code == .overRate)
     #expect(try leader.run(.transaction(Transaction(.revoke(own))), by: booking).failure == nil)
     #expect(try leader.run(.closeSession, Envelope(session: session, sequence: 1), by: booking).failure == nil)
   }
@@ -114,7 +114,7 @@ struct RateShareTests {
   func passedOn() throws {
     for door in [Caller(try #require(Principal("c/node/wales-1"))), ShareBench.server] {
       let leader = try slowLeader()
-      #expect(try flood(leader, Envelope(actor: booking.actor(claiming: "")), by: door)?.isOverRate == true)
+      #expect(try flood(leader, Envelope(actor: booking.actor(claiming: "")), by: door)?.code == .overRate)
       #expect(try flood(leader, Envelope(actor: dispatch.actor(claiming: "")), by: door) == nil)
       #expect(try leader.run(.put(), by: booking).failure != nil)
       #expect(leader.bench.slowedConnections == [1])

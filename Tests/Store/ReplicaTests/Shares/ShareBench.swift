@@ -21,8 +21,8 @@ final class ShareBench {
   private var lastNumber: UInt64 = 0
 
   /// - Parameter share: the quotas that the caller `booking` gets from a second role.
-  init(_ share: [SharedResource: Int] = [:], level: UInt16 = Versions.featureLevel) throws {
-    bench = try Bench(level: level)
+  init(_ share: [SharedResource: Int] = [:]) throws {
+    bench = try Bench()
     bench.readsAtOnce = true
     bench.elect()
     try change([

@@ -143,13 +143,13 @@ struct CostlyTransactionTests {
     #expect(exact > 300 && repeated > 50 && notKept > 10, "\(exact), \(repeated), \(notKept)")
   }
 
-  @Test("Only from feature level 5 on is an answer left open", arguments: [UInt16(4), 5])
+  @Test("A leader leaves an answer open, whatever level the cluster began at", arguments: [UInt16(1), 4, 5])
   func level(_ level: UInt16) throws {
     let leader = try Leader(level: level)
     leader.send(.transaction(Transaction(success: (0..<3).map(Self.put))))
     let number = leader.send(.transaction(Transaction(success: [Self.all])))
     leader.commit()
-    #expect(try (leader.result(of: number) == nil) == (level == 5))
+    #expect(try leader.result(of: number) == nil)
     leader.bench.finishRead()
     guard case .transaction(let result)? = try leader.result(of: number), case .range(let page) = result.responses[0]
     else { throw StorageError.missing }

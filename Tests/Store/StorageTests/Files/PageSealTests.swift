@@ -97,27 +97,6 @@ struct PageSealTests {
     #expect(try Self.rows(vfs) == nil)
   }
 
-  @Test("Files of the format without seals are refused by its name, and left as they are")
-  func unsealed() throws {
-    let disk = try SQLiteLogUnderTest()
-    disk.store?.close()
-    let log = SQLiteLogUnderTest.directory + "/raft.db"
-    try Self.setVersion(log, disk.files)
-    let before = disk.files.paths.map { disk.files.contents($0) }
-    var random = SplitMix64(seed: 1)
-    #expect(throws: StorageError.unknownFormat(version: 1)) {
-      try SQLiteNodeStore.open(directory: SQLiteLogUnderTest.directory, files: disk.files, random: &random)
-    }
-    #expect(disk.files.paths.map { disk.files.contents($0) } == before)
-  }
-
-  private static func setVersion(_ path: String, _ files: MemoryFiles) throws {
-    let vfs = try VFS.register(name: uniqueName("seals"), files: files)
-    let connection = try Connection(path, vfs: vfs, mode: .readWrite)
-    try connection.execute("PRAGMA user_version=1")
-    connection.close()
-  }
-
   // MARK: a WAL that only looks durable
 
   private static func unsyncedWAL() throws -> (MemoryFiles, [UInt8]) {

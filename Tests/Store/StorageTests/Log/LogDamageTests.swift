@@ -221,10 +221,11 @@ struct LogDamageTests {
   ) {
     let disk = try SQLiteLogUnderTest()
     try disk.log.perform([.genesis(LogScript.genesis)])
-    let write = script.append(LogScript.group2, term: 2, count: 20, bytes: 300)
-    try disk.log.perform([.write([write])])
+    // Each commit has a row of its own.
+    let writes = (0..<20).map { _ in script.append(LogScript.group2, term: 2, count: 1, bytes: 300) }
+    for write in writes { try disk.log.perform([.write([write])]) }
     disk.store?.close()
-    return (disk, write.persist.entries, try #require(disk.files.contents(database)))
+    return (disk, writes.flatMap(\.persist.entries), try #require(disk.files.contents(database)))
   }
 
   @Test(

@@ -376,26 +376,6 @@ struct SQLiteNodeStoreTests {
 
   // MARK: what the files were
 
-  /// A state file as format 1 wrote it: without seals on its pages.
-  @Test("A state file of the format without seals is refused by its name, and left as it is")
-  func unsealedState() throws {
-    let files = MemoryFiles()
-    let (_, store) = try open(files)
-    defer { store.close() }
-    try found(store)
-    let group = LogScript.genesis.groups[0]
-    let file = GroupRecord.foundingFile(group)
-    let vfs = try VFS.register(name: uniqueName("unsealed"), files: files)
-    try StateFile.create(
-      path: path(file), header: StateHeader(founding: group, of: LogScript.genesis), files: files, vfs: vfs)
-    let connection = try Connection(path(file), vfs: vfs, mode: .readWrite)
-    try connection.execute("PRAGMA user_version=1")
-    connection.close()
-    let before = files.contents(path(file))
-    #expect(throws: StorageError.unknownFormat(version: 1)) { _ = try store.openState(group.group, file: file) }
-    #expect(files.contents(path(file)) == before)
-  }
-
   /// Cuts the end off a WAL that nobody has open, between two transactions.
   private func shorten(_ database: String, _ files: MemoryFiles) throws {
     let bytes = try #require(files.contents(database + "-wal"))

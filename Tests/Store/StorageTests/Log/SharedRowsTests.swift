@@ -14,22 +14,6 @@ struct SharedRowsTests {
     return disk
   }
 
-  /// SQLite keeps `user_version` in bytes 60 to 63 of the file.
-  private func version(of disk: SQLiteLogUnderTest) throws -> UInt8? {
-    _ = try disk.reopen()
-    return disk.files.contents(SQLiteLogUnderTest.directory + "/raft.db")?[63]
-  }
-
-  @Test("The file keeps the released version until entries of level 2 share a row")
-  func versions() throws {
-    let disk = try founded()
-    var script = LogScript()
-    try disk.log.perform([.write([script.append(LogScript.group2, term: 2, count: 5, bytes: 10)])])
-    #expect(try version(of: disk) == 2)
-    try disk.log.perform([.write([script.append(LogScript.group1, term: 2, count: 5, bytes: 10)])])
-    #expect(try version(of: disk) == 3)
-  }
-
   @Test("A row can be cut at its start and truncated at its end, at any entry", arguments: 3...7 as ClosedRange<UInt64>)
   func within(index: UInt64) throws {
     let (disk, group) = (try founded(), LogScript.group1)

@@ -80,7 +80,7 @@ export function takeOtherCalls() {
 /** @returns {string[]} The reasons why the list is absent, old or incomplete. */
 export function otherDoubts() {
   const report = otherReport();
-  if (!report) return ["This server is of an earlier release, and cannot list these calls."];
+  if (!report) return ["The server has not listed these calls."];
   if (report.missing === "withheld") return ["Your role may not read these calls."];
   const silent = otherList()?.silent ?? [];
   const failure = otherList() ? "This list may be out of date" : "These calls could not be checked";

@@ -29,7 +29,7 @@ export function isTrusted(server) {
 export const account = () => JSON.parse(sessionStorage.getItem("account"));
 
 // True if the server would accept the page's credential. A proxy would replace it with its own, and a server without
-// the session's issuer, such as one of 0.5.0, would refuse it.
+// the session's issuer would refuse it.
 function takesCredential(server) {
   if (server.isProxy || performance.now() - server.refusedAt < REFUSAL_MEMORY_MS) return false;
   return !account() || (server.issuers ?? []).includes(account().issuer);

@@ -21,7 +21,7 @@ struct Present {
     let greeting = try await wales.get("greeting").value?.value?.bytes ?? []
     let holder = try await EncounterStore(node.client).holder(of: try PatientNumber("9434765919"))
     guard !created, greeting == Array("hello".utf8), holder == nil else { fatalError("another answer than before") }
-    guard try keepsOwnConformances() else { fatalError("a conformance of the service was overridden") }
+    guard keepsOwnConformance() else { fatalError("a conformance of the service was overridden") }
     print("present: as it should be, beside \(OwnStorage.name), \(OwnHTTP.name), \(OwnJSON.name), \(OwnModel.name)")
   }
 }

@@ -14,22 +14,9 @@ let steps: [QuartetClient.Operation] = [.delete(KeyRange(only: "greeting"), want
 extension Key: @retroactive ExpressibleByStringInterpolation {}
 extension Value: @retroactive ExpressibleByStringInterpolation {}
 
-// A service's own conformances decide how it stores revisions and prints keys.
-extension Revision: @retroactive Codable {
-  public init(from decoder: any Decoder) throws {
-    self.init(UInt64(try decoder.singleValueContainer().decode(String.self).dropFirst()) ?? 0)
-  }
-
-  public func encode(to encoder: any Encoder) throws {
-    var container = encoder.singleValueContainer()
-    try container.encode("r\(rawValue)")
-  }
-}
-
+// A service's own conformance decides how it prints keys.
 extension Key: @retroactive CustomStringConvertible {
   public var description: String { "\(bytes.count) bytes" }
 }
 
-func keepsOwnConformances() throws -> Bool {
-  try Value(#"["r7"]"#).json(as: [Revision].self) == [Revision(7)] && "\(Key("abc"))" == "3 bytes"
-}
+func keepsOwnConformance() -> Bool { "\(Key("abc"))" == "3 bytes" }

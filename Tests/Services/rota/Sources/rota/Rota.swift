@@ -2,7 +2,7 @@ import QuartetClient
 
 /// What the primary instance publishes.
 struct Report: Codable {
-  @Revision.Coded var through: Revision
+  var through: Revision
   var dispatchers: Int
 }
 
