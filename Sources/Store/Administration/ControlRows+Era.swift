@@ -19,24 +19,27 @@ extension ControlRows {
       default: break
       }
     }
-    return needsEra && level >= Versions.levelOfEras ? changes + [nextEra(in: genesis)] : changes
+    guard needsEra, level >= Versions.levelOfEras else { return changes }
+    return changes + [.era(max(era, genesis.era, membershipChanges) + 1)]
   }
 
   /// Returns what the leader of `system` must write by itself: the level of a cluster that is below
   /// `Versions.lowestWrittenLevel`, and an era if the members were changed without one. Empty if nothing is due.
   ///
-  /// Nodes that run from old disk copies do the same, and must still end in an earlier era than the cluster. So the era
-  /// is kept above the number of membership changes, of which such a copy has seen fewer.
+  /// Nodes that run from old disk copies do the same, and must still end in an earlier era than the cluster. So a first
+  /// era is above the number of membership changes, of which a copy has seen fewer, and any other era stays as it is.
   public func overdueChanges(in genesis: Genesis) -> [Change] {
     let level: UInt16 = level ?? genesis.featureLevel
     let isBelowLevel = level < Versions.lowestWrittenLevel
     let keys: [ControlKey] = groups.keys.map { .group(keyspace: $0) } + [.level]
     let isUnnumbered = keys.contains { revision(of: $0) > revision(of: .era) }
+    guard isBelowLevel || isUnnumbered else { return [] }
     let present = max(era, genesis.era)
-    guard isBelowLevel || isUnnumbered || present <= membershipChanges else { return [] }
-    let raised = Change.era(max(present, membershipChanges) + 1)
-    return isBelowLevel ? [.level(Versions.lowestWrittenLevel), raised] : [raised]
+    let next = Change.era(present == 0 ? membershipChanges + 1 : present + (isUnnumbered ? 1 : 0))
+    return isBelowLevel ? [.level(Versions.lowestWrittenLevel), next] : [next]
   }
 
-  private func nextEra(in genesis: Genesis) -> Change { .era(max(era, genesis.era) + 1) }
+  /// Whether a disk copy from before the cluster had eras could raise itself to the cluster's era. Only an
+  /// administrator's command may correct that, because newer copies would make the same correction by themselves.
+  public func isEraWithinReachOfCopies(in genesis: Genesis) -> Bool { max(era, genesis.era) <= membershipChanges }
 }

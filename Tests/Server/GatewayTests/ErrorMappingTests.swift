@@ -36,7 +36,7 @@ import QuartetWire
       #expect(response.json["message"] == response.json["error"])
       #expect(response.json["outcome"]?.string == outcome.description)
       #expect(response.json["revision"]?.string == "9")
-      #expect(response.headers["retry-after"] == ([.overloaded, .unavailable].contains(failure) ? "1" : nil))
+      #expect(response.headers["retry-after"] == ([.overloaded, .overRate, .unavailable].contains(failure) ? "1" : nil))
     }
   }
 

@@ -246,14 +246,15 @@ struct SenderTests {
     #expect(try await FHIRCaller.with(role: "auditor", on: store.erased).transaction([put(pulse, "1")]).status == 403)
   }
 
-  @Test("Dangling references and unindexed identifiers give warnings")
+  @Test("Dangling references give warnings, and a transaction without room for its identifiers is refused")
   func warnings() async throws {
     let pulse = Sample.observation(of: try await ward.create(patient))
     let dangling = pulse.with("performer", [["reference": "urn:uuid:0c3151bd-1cbf-4d64-b04d-cd9187a4c6e0"]])
     #expect(try await ward.send("POST", "Observation", dangling).headers["x-warning"] == "unresolved")
     #expect(try await ward.transaction([put(dangling, "1")]).headers["x-warning"] == "unresolved")
     let full = try await ward.transaction((0..<40).map { post(identified(pulse, "\($0)")) })
-    #expect(full.status == 200 && full.headers["x-warning"] == "not-listed")
+    #expect(full.verdict == "422 too-much")
+    #expect(try await ward.transaction((0..<20).map { post(identified(pulse, "\($0)")) }).headers["x-warning"] == nil)
     try await expectSoundStore()
   }
 

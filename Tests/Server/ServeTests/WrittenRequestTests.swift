@@ -73,6 +73,10 @@ struct WrittenRequestTests {
         let answer = try await caller.send("POST", "Patient", bytes: bytes, ["content-type: application/json"])
         #expect(answer.status == 400 && answer.text.contains("as UTF-8"), "\(answer.text)")
       }
+      let quoted: [UInt8] = text.unicodeScalars.map { $0 == "â" ? 0x92 : UInt8($0.value) }
+      for bytes in [quoted, [0xEF, 0xBB, 0xBF] + text.utf8] {
+        #expect(try await caller.send("POST", "Patient", bytes: bytes, [bodies[1].header]).status == 415)
+      }
       for header in ["content-encoding: br", "content-type: application/json; charset=iso-8859-2"] {
         #expect(try await caller.send("POST", "Patient", bytes: Array(text.utf8), [header]).status == 415)
       }

@@ -68,7 +68,7 @@ struct ControlRowsTests {
   func era(level: UInt16) throws {
     let genesis = genesis(level: level)
     let first = try settle(genesis)
-    #expect(try first == genesis.era + 1 && read().level == 5)
+    #expect(try first == 1 && read().level == 5)
     #expect(try write(read().transaction([.goals([])])) && settle(genesis) == first)
     let change = ControlRows.Change.group(keyspace: "system", try group(6))
     #expect(
@@ -89,8 +89,21 @@ struct ControlRowsTests {
       return
     }
     #expect(try write(read().transaction([.group(keyspace: "system", group(9))])))
-    if wasFinishedByHand { #expect(try write(read().transaction(read().raisingEra(with: [.level(5)], in: genesis)))) }
-    #expect(try settle(genesis) > ofCopy)
+    if wasFinishedByHand {
+      // Release 0.8.0 began with era 1, whatever had happened before.
+      #expect(try write(read().transaction([.level(5), .era(1)])) && read().isEraWithinReachOfCopies(in: genesis))
+      #expect(try write(read().transaction(read().raisingEra(with: [.level(5)], in: genesis))))
+    }
+    #expect(try settle(genesis) > ofCopy && !read().isEraWithinReachOfCopies(in: genesis))
+  }
+
+  @Test("A copy that has an era never raises it by itself, so it cannot overtake a cluster of 0.8.0", arguments: 4...5)
+  func copyWithEra(level: UInt16) throws {
+    for number in 0..<4 as Range<UInt64> {
+      #expect(try write(read().transaction([.group(keyspace: "system", group(6 + number))])))
+    }
+    #expect(try write(read().transaction([.level(level), .era(1)])))
+    #expect(try settle(genesis(level: 1)) == 1 && read().level == 5)
   }
 
   @Test("A new cluster is in era 1 without a row, so its first change begins era 2")

@@ -41,11 +41,11 @@ struct IndexTests {
     return bench.mount.state.withLock { $0.opened }
   }
 
-  @Test("They are written from feature level 4 on", arguments: [(3, 0, 86), (4, 4, 10)] as [(UInt16, Int, Int)])
-  func level(level: UInt16, indexCount: Int, opened: Int) throws {
+  @Test("They let a command open few files, whatever the level of the state", arguments: 3...4)
+  func level(level: UInt16) throws {
     let node = try write(level: level)
-    #expect(indexes.count == indexCount)
-    #expect(try filesOpened { _ = try bench.open() } == opened)
+    #expect(indexes.count == 4)
+    #expect(try filesOpened { _ = try bench.open() } == 10)
     #expect(try bench.verify().faults.isEmpty && bench.restore().state.header.setHash == node.store.header.setHash)
   }
 

@@ -125,12 +125,17 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     let before = CheckReader(self, home: operation.home, Deadline(request.deadline / 2))
     let reader = CheckReader(self, home: operation.home, clock)
     var steps = operation as? any StagedOperation<Work.Result>
-    if !request.isMinimal { steps = await steps?.prepared(before) }
-    let operation = steps as? Work ?? operation
+    var operation = operation
     do throws(EncounterError) {
+      // With keys that do not fit, even a step's reads would send hashes of the patient's numbers, which the wrong keys
+      // may not hide.
+      let mismatch = try await fingerprintMismatch(in: operation.home, clock)
+      if mismatch != nil { steps = nil }
+      if !request.isMinimal { steps = await steps?.prepared(before) }
+      operation = steps as? Work ?? operation
       try await steps?.check(before, request)
-      var performed = try await namingBadRows { [steps] (store) async throws(EncounterError) in
-        try await store.carryOut(operation, steps, as: request, before, reader)
+      var performed = try await namingBadRows { [operation, steps] (store) async throws(EncounterError) in
+        try await store.carryOut(operation, steps, as: request, refusing: mismatch, before, reader)
       }
       await steps?.followUp(reader, request, &performed)
       performed.warnings.append(gaps: reader.gaps)
@@ -149,9 +154,18 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     }
   }
 
+  /// Returns an error if the nation is bound to other keys. A fingerprint that matches is read only once.
+  private func fingerprintMismatch(in nation: Nation?, _ clock: Deadline) async throws(EncounterError) -> EncounterError? {
+    guard let nation, !store(of: nation).cipher.hasOwnFingerprint else { return nil }
+    // A client's first question for the time reads the fingerprint too.
+    _ = try await clusterTime(of: nation, timeout: clock.rest)
+    return store(of: nation).cipher.hasOwnFingerprint ? nil : try await sealMismatch(in: nation, timeout: clock.rest)
+  }
+
+  /// - Parameter mismatch: if set, the request gets this error, unless it is a repeat.
   private func carryOut<Work: EncounterOperation>(
-    _ operation: Work, _ steps: (any StagedOperation)?, as request: Request, _ before: CheckReader<Store>,
-    _ reader: CheckReader<Store>
+    _ operation: Work, _ steps: (any StagedOperation)?, as request: Request, refusing mismatch: EncounterError?,
+    _ before: CheckReader<Store>, _ reader: CheckReader<Store>
   ) async throws(EncounterError) -> Performed<Work.Result> {
     let clock = reader.clock
     guard let home = operation.home else {
@@ -163,10 +177,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     var request = request
     request.clusterTime = try await clusterTime(of: home, timeout: clock.rest)
     try requireHappened(request)
-    // With keys that do not fit, even a read would send hashes of the patient's numbers, which the wrong keys may not hide.
-    let isOwn = store(of: home).cipher.hasOwnFingerprint
-    let mismatch = isOwn ? nil : try await sealMismatch(in: home, timeout: clock.rest)
-    var unrecorded = mismatch == nil ? try await reader.checkNumbers(steps, request) : []
+    var unrecorded = try await reader.checkNumbers(steps, request)
     var performance = Performance(operation, as: request, home: home, secrets: secrets, recent: recent)
     var demand = if let mismatch { performance.refuseUnlessRepeat(mismatch) } else { performance.start() }
     var advice: (any Advice)?

@@ -236,7 +236,7 @@ package struct SaveResources: EncounterOperation {
 
 extension SaveResources: StagedOperation {
   func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
-    minimal(request, if: [.tooMuch, .unauthorised].contains(error.code))
+    minimal(request, if: error.code == .unauthorised)
   }
 
   var recorded: R4.Patient? {

@@ -51,10 +51,6 @@ package struct ReceiveResources: EncounterOperation {
     home = nation
   }
 
-  func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
-    minimal(request, if: error.code == .tooMuch)
-  }
-
   /// Stores the resources, and returns their ids and versions in the order of the entries. See ``OmittedEntries`` for
   /// entries of archived calls.
   package func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {

@@ -133,7 +133,7 @@ extension DecisionView {
     }
   }
 
-  /// Indexes the ``Request/ownIdentifiers`` that an operation has stored. This never fails the operation, and it costs
+  /// Indexes the ``Request/ownIdentifiers`` that an operation has stored. It costs
   /// a read only if an identifier is in use already.
   mutating func linkIdentifiersOfOperation() throws(DecisionStop) {
     guard !request.ownIdentifiers.isEmpty else { return }
@@ -142,11 +142,6 @@ extension DecisionView {
       request.ownIdentifiers.contains(name) ? name.inOperation.map { ($0, target) } : nil
     }
     guard !names.isEmpty else { return }
-    let roomForBookkeeping: Int = 16
-    guard max(operations.count, pinned.count) + names.count + roomForBookkeeping <= Limits.transactionOperationsMax
-    else {
-      return warnings.append(.identifiersNotIndexed)
-    }
     for (name, _) in names where isFirstTry { _ = try fresh(secrets.key(of: name)) }
     do { try link(names) } catch {
       guard case .refused = error else { throw error }
@@ -156,8 +151,8 @@ extension DecisionView {
 
   /// Indexes the new identifiers of the resources that this transaction writes.
   ///
-  /// A request that was too large, or lacked permission, is retried without such optional writes (`request.isMinimal`).
-  /// In that retry, this function only warns that the identifiers were not indexed.
+  /// A request whose caller may not read that index is retried without it (`request.isMinimal`). In that retry,
+  /// this function only warns that the identifiers were not indexed.
   mutating func linkIdentifiers() throws(DecisionStop) {
     let names: [(name: SourceID, target: SenderIDMappingRow.MappedResource)] = newIdentifiers
     guard request.isMinimal else { return try link(names) }
@@ -169,7 +164,7 @@ extension DecisionView {
 extension EncounterWarning {
   package static let identifiersNotIndexed: EncounterWarning = EncounterWarning(
     .notListed,
-    "some identifiers were not indexed, because the transaction was too large or you lack permission. "
+    "some identifiers were not indexed, because you lack permission, or their index is corrupt. "
       + "Searches and conditional requests may not find resources by those identifiers")
 }
 

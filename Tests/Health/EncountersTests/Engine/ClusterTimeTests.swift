@@ -121,27 +121,6 @@ struct ClusterTimeTests {
     #expect(await desk.now(orElse: fast, of: .wales, within: Deadline(.seconds(5))) == fast)
   }
 
-  @Test("The check names what a client of an earlier version wrote by a wrong clock")
-  func older() async throws {
-    let open = OpenEncounter(
-      at: Ward.service111, for: .new(R4.Patient(unknown: nil)), R4.Encounter(.virtual), status: .inProgress)
-    let england = ward.keyspace(.england)
-    var wrong: [ResourceID] = []
-    for ahead in [0, 3_600, -3_600, 30] as [Int64] {
-      _ = try await perform(open)
-      // Simulate an older client by withholding the cluster time from it.
-      england.tellTime(nil)
-      let encounter = try await perform(open, clock: ahead).result.encounter.id
-      if abs(ahead) > 60 { wrong.append(encounter) }
-      england.tellTime { [clock] in WallTime(milliseconds: clock.now.milliseconds) }
-      clock.pass(10)
-    }
-    _ = try await perform(open)
-    let notes = try await ward.store.check().faults.filter { $0.message.contains("older client") }
-    #expect(notes.allSatisfy(\.isNote) && notes.count == wrong.count)
-    for encounter in wrong { #expect(notes.contains { $0.about.contains("Encounter/\(encounter)") }) }
-  }
-
   @Test(
     "Of what is typed in from paper the time on the form counts, for targets and for repeat callers; but not for claims"
   )

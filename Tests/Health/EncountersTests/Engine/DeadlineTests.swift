@@ -45,13 +45,16 @@ struct DeadlineTests {
     EncounterStore(clock: { Ward.now }) { TimedKeyspace(base: ward.keyspace($0), notes: notes) }
   }
 
-  /// How long the calls since the last time might take; without those that wait for another nation for a second at most.
+  /// How long the calls since the last time might take; without those that wait for another nation for two seconds at most.
   private func timeouts() -> [Interval] {
     notes.timeouts.withLock { timeouts in
       defer { timeouts = [] }
-      return timeouts.filter { $0 > .seconds(1) }
+      return timeouts.filter { $0 > .seconds(2) }
     }
   }
+
+  /// Whether no call got as much time as the first. Later calls can run side by side, so their order is open.
+  private func isShared(_ timeouts: [Interval]) -> Bool { timeouts.dropFirst().allSatisfy { $0 < timeouts[0] } }
 
   @Test("An operation in several steps gives each what the ones before have left")
   func steps() async throws {
@@ -59,7 +62,7 @@ struct DeadlineTests {
     _ = try await store.mutualAid(MutualAid(task, to: service(.wales, "7A1AU"), reason: "nearer"), as: ward.request())
     let aid = timeouts()
     #expect(aid.count > 3)
-    #expect(aid == aid.sorted(by: >))
+    #expect(isShared(aid))
 
     let here = try await ward.publishSlots(1)
     let there = try await ward.publishSlots(1, at: .wales)
@@ -67,7 +70,7 @@ struct DeadlineTests {
     _ = try await store.rebook(RebookAppointment(booked, to: there[0], reason: "nearer"), as: ward.request())
     let rebooking = timeouts()
     #expect(rebooking.count > 3)
-    #expect(rebooking == rebooking.sorted(by: >))
+    #expect(isShared(rebooking))
   }
 
   @Test("A search that asks many questions gives each what the ones before have left")
