@@ -127,13 +127,13 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     var steps = operation as? any StagedOperation<Work.Result>
     var operation = operation
     do throws(EncounterError) {
+      try await steps?.check(before, request)
       // With keys that do not fit, even a step's reads would send hashes of the patient's numbers, which the wrong keys
       // may not hide.
       let mismatch = try await fingerprintMismatch(in: operation.home, clock)
       if mismatch != nil { steps = nil }
       if !request.isMinimal { steps = await steps?.prepared(before) }
       operation = steps as? Work ?? operation
-      try await steps?.check(before, request)
       var performed = try await namingBadRows { [operation, steps] (store) async throws(EncounterError) in
         try await store.carryOut(operation, steps, as: request, refusing: mismatch, before, reader)
       }

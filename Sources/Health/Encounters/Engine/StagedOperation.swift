@@ -20,7 +20,7 @@ protocol StagedOperation<Result>: EncounterOperation {
   /// a retry counts as the same request although it finds other data. A minimal request skips this step.
   func prepared<Store>(_ reader: CheckReader<Store>) async -> Self
 
-  /// Refuses the request before `decide` runs.
+  /// Refuses the request before the other steps run. The keys are not checked yet, so it must not search for patients.
   func check<Store>(_ reader: CheckReader<Store>, _ request: Request) async throws(EncounterError)
 
   /// Looks up warnings while `decide` runs. They are stored in the request record.
