@@ -108,7 +108,7 @@ extension ClusterScenarios {
           try await lab.does("grant", name, "records")
         }
         let sent = Collected<Sent>()
-        let store = EncounterStore(lab.client)
+        let store = EncounterStore(lab.client, secrets: .development)
         let desk = BackgroundLoad { number in
           if let one = try await dispatch(store, unit: number) { sent.add(one) }
         }
@@ -211,7 +211,7 @@ extension ClusterScenarios {
 
     private func repeatRequests(_ sent: [Sent], _ point: Revision, _ client: QuartetClient, _ list: String) async throws
     {
-      let (store, england) = (EncounterStore(client), client.keyspace("england"))
+      let (store, england) = (EncounterStore(client, secrets: .development), client.keyspace("england"))
       let units = try await england.range(RangeQuery(range: KeyRange(prefix: "u/"))).value
       for one in sent {
         if one.revision <= point {

@@ -33,7 +33,7 @@ extension ClusterScenarios {
         try await checkPackage(machines)
         try await machines.start()
         let withoutKeys = try await machines.shell("quartet encounter open --service wales/7A1AU 2>&1 || true")
-        #expect(withoutKeys.contains("wrong-index-keys"))
+        #expect(withoutKeys.contains("needs its key file"))
         // Check that core dumps are disabled: the /proc files of a non-dumpable process belong to root.
         #expect(try await machines.shell("stat -c %u /proc/$(cat england-1/pid)/status") == "0\n")
         try await signInDispatcher(machines)

@@ -23,7 +23,7 @@ extension ClusterScenarios {
         let files = try pki.issue("b", "service/booking")
         let stolen = try QuartetClient(clusterFile: lab.clusterFile, options: .init(tls: files))
         defer { stolen.close() }
-        let store = EncounterStore(lab.client)
+        let store = EncounterStore(lab.client, secrets: .development)
         let desk = BackgroundLoad(pause: .milliseconds(100)) { _ in
           _ = try await store.openCall(at: EncounterLab.services[0])
         }
@@ -32,7 +32,8 @@ extension ClusterScenarios {
         let (before, call) = try await attack(stolen)
         // Close a call whose queue row the attacker has already deleted. Deleting it again leaves nothing in the
         // history.
-        let finished = try await EncounterStore(lab.client).openCall(at: EncounterLab.services[1])
+        let finished = try await EncounterStore(lab.client, secrets: .development).openCall(
+          at: EncounterLab.services[1])
         try await stolen.keyspace("scotland").delete(KeyRange(prefix: "q/"))
         try await lab.does("encounter", "close", "\(finished)", "--outcome", "19712007", "--tell", "W97003")
         var printed = ""
@@ -82,7 +83,7 @@ extension ClusterScenarios {
         try await store.put("ransom/note", "pay")
       }
       try await stolen.keyspace("england").delete(KeyRange(prefix: "r/Patient/"))
-      return (before, try await EncounterStore(stolen).openCall(at: EncounterLab.services[2]))
+      return (before, try await EncounterStore(stolen, secrets: .development).openCall(at: EncounterLab.services[2]))
     }
 
     private func namedOperations(_ lab: LabCluster, _ call: ResourceID) async throws {
@@ -93,7 +94,7 @@ extension ClusterScenarios {
       #expect(try await lab.quartet(words: words + ["--operations", "7"]).code == 64)
       #expect(try await lab.quartet(words: words + ["--operations", request.uppercased()]).code == 0)
       #expect(try await lab.client.keyspace("wales").get(Key("r/Encounter/\(call)")).value == nil)
-      #expect(try await EncounterStore(lab.client).check().isClean)
+      #expect(try await EncounterStore(lab.client, secrets: .development).check().isClean)
     }
 
     /// A stolen key stands a call down, and the unit is sent elsewhere before the revert.

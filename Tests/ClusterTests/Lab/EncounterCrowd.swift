@@ -28,7 +28,7 @@ struct EncounterCrowd: Sendable {
       let options = QuartetClient.Options(name: "crowd \(number)", preferredNode: lab.nodes[turn].name)
       return try QuartetClient(nodes: (lab.nodes[turn...] + lab.nodes[..<turn]).map(\.client), options: options)
     }
-    stores = clients.map { EncounterStore($0) }
+    stores = clients.map { EncounterStore($0, secrets: .development) }
   }
 
   /// All at once; the answers in the order of the clients.

@@ -310,7 +310,10 @@ final class LabCluster: Sendable {
       ]
     }
     var document: JSONValue = ["nodes": .array(list)]
-    if certificates != nil { document.setMember("tls", to: ["certificate": "tls/operator.pem"]) }
+    if certificates != nil {
+      document.setMember("tls", to: ["certificate": "tls/operator.pem"])
+      document.setMember("development_keys", to: true)
+    }
     if let refused = (try? JSONValue(parsing: Array(LabFiles.text(of: clusterFile).utf8)))?["refused"] {
       document.setMember("refused", to: refused)
     }
