@@ -28,8 +28,8 @@ extension ClusterScenarios {
       try await open("killed", of: release) { dev in
         try await expectRows(of: "killed", in: dev)
         _ = try await eventually("every keyspace is in an era") { () -> Bool? in
-          let keyspaces = try await json(dev, "cluster", "status", anyCode: true)["keyspaces"]?.array ?? []
-          let terms = keyspaces.compactMap { $0["term"]?.uint64 }
+          let keyspaces = try JSONValue(parsing: try await dev.run("cluster", "status", "--json").output)["keyspaces"]
+          let terms = (keyspaces?.array ?? []).compactMap { $0["term"]?.uint64 }
           return terms.count == 5 && terms.allSatisfy { $0 >> 32 > 0 } ? true : nil
         }
         #expect(try await json(dev, "cluster", "upgrade")["feature_level"] == .integer(Versions.featureLevel))
@@ -107,9 +107,9 @@ extension ClusterScenarios {
       return try #require(rows?.first)["time"]?.string
     }
 
-    private func json(_ dev: DevProcess, _ words: String..., anyCode: Bool = false) async throws -> JSONValue {
+    private func json(_ dev: DevProcess, _ words: String...) async throws -> JSONValue {
       let result = try await dev.run(words: words + ["--json", "--timeout", "3m"])
-      try #require(anyCode || result.code == 0, "\(words): \(result.errors)")
+      try #require(result.code == 0, "\(words): \(result.errors)")
       return try JSONValue(parsing: result.output)
     }
 
