@@ -47,10 +47,12 @@ extension ClusterScenarios {
     }
 
     private func firstGrants(_ lab: LabCluster, _ stolen: Keyspace) async throws {
-      try await stolen.put("before/grants", "x")
+      await expectRefusal { try await stolen.put("before/grants", "x") }
+      try await lab.does("role", "set", "rota", "write:wales:rota/")
       #expect(try await lab.does("cluster", "status").contains("no roles are granted"))
       try await lab.refuses("grant", "b/service/booking", "booking", saying: "the first grant must")
       try await lab.does("grant", "health/person/operator", "administrator", "B/Service/Booking", "booking")
+      try await lab.does("grant", "b/service/booking", "rota")
       try await lab.refuses("grant", "health/person/operator", "administrator", "--undo", saying: "lock you out")
       try await lab.refuses("kv", "delete", "c/grant/", "--prefix", "--keyspace", "system", saying: "lock you out")
       #expect(try await !lab.does("cluster", "status").contains("no roles are granted"))
@@ -108,7 +110,7 @@ extension ClusterScenarios {
       func working(_ secrets: String...) async throws -> [Bool] {
         var results: [Bool] = []
         for secret in secrets {
-          let answer = try await put("r/Slot/renewed", lab, as: person, token: String(secret.dropLast()))
+          let answer = try await put("rota/renewed", lab, as: person, token: String(secret.dropLast()))
           results.append(answer.hasPrefix("HTTP/1.1 200"))
         }
         return results
@@ -117,15 +119,16 @@ extension ClusterScenarios {
       try await lab.does("token", "renew", "old")
       #expect(try await !lab.does("cluster", "status").contains("token/old"))
       try await lab.does("token", "revoke", "old")
-      let first = try await lab.does("token", "create", "due", "--role", "booking", "--expires", "1h")
+      let first = try await lab.does(
+        "token", "create", "due", "--role", "rota", "--supplier", "health", "--expires", "1h")
       let second = try await lab.does("token", "renew", "due")
       #expect(try await working(first, second) == [true, true])
       let name = "\(try #require(try await lab.does("token", "list").firstMatch(of: /\S+\/token\/due/)).output)"
-      #expect(try await lab.quartet("grant", name, "booking", "--undo").errors.contains("at least one role"))
+      #expect(try await lab.quartet("grant", name, "rota", "--undo").errors.contains("at least one role"))
       try await lab.does("grant", name, "dispatch")
-      try await lab.does("grant", name, "booking", "--undo")
+      try await lab.does("grant", name, "rota", "--undo")
       #expect(try await working(first, second) == [false, false])
-      try await lab.does("grant", name, "booking")
+      try await lab.does("grant", name, "rota")
       #expect(try await working(first, second) == [true, true])
       let third = try await lab.does("token", "renew", "due", "--overlap", "0s")
       let fourth = try await lab.does("token", "renew", "due")
@@ -152,10 +155,11 @@ extension ClusterScenarios {
       let deputy = try pki.issue("health", "person/deputy")
       try await lab.does("grant", "health/person/deputy", "administrator")
       for name in ["deputy", "desk"] {
-        try await lab.does("token", "create", name, "--role", "booking", "--tls-certificate", deputy.certificate)
+        try await lab.does(
+          "token", "create", name, "--role", "booking", "--supplier", "health", "--tls-certificate", deputy.certificate)
       }
       #expect(try await lab.quartet("token", "revoke", "deputy").errors.contains("cert revoke health/person/deputy"))
-      try await lab.does("token", "create", "deputy", "--role", "booking")
+      try await lab.does("token", "create", "deputy", "--role", "booking", "--supplier", "health")
       try await lab.does("grant", "health/person/deputy", "administrator", "--undo")
       let told = try await lab.quartet("cert", "revoke", "health/person/deputy", "--reason", "left").errors
       #expect(told.contains("token revoke health/token/deputy") && told.contains("token renew health/token/desk"))
@@ -167,7 +171,7 @@ extension ClusterScenarios {
     private func overHTTP(_ lab: LabCluster, _ files: TLSFiles) async throws -> String {
       func create(_ name: String, _ life: String) async throws -> String {
         String(
-          try await lab.does("token", "create", name, "--role", "booking", "--supplier", "B", "--expires", life)
+          try await lab.does("token", "create", name, "--role", "booking,rota", "--supplier", "B", "--expires", life)
             .dropLast())
       }
       let (token, expired, revoked) = (
@@ -176,7 +180,9 @@ extension ClusterScenarios {
       try await lab.does("token", "revoke", "x")
       let person = try #require(lab.certificates).person
       for (holder, token) in [(files, nil), (person, token)] {
-        #expect(try await put("r/Slot/1", lab, as: holder, token: token).hasPrefix("HTTP/1.1 200"))
+        #expect(try await put("rota/1", lab, as: holder, token: token).hasPrefix("HTTP/1.1 200"))
+        let clinical = try await put("r/Slot/1", lab, as: holder, token: token)
+        #expect(clinical.hasPrefix("HTTP/1.1 \(token == nil ? 200 : 403)"))
         for key in ["r/Patient/1", "meta/index-keys"] {
           #expect(try await put(key, lab, as: holder, token: token).hasPrefix("HTTP/1.1 403"))
         }
@@ -191,21 +197,21 @@ extension ClusterScenarios {
 
     private func writers(_ lab: LabCluster, _ stolen: Keyspace) async throws {
       let claim = Actor(principal: "health/person/operator", isAuthenticated: true)
-      let revision = try await stolen.put("r/Slot/1", "x", options: WriteOptions(actor: claim)).revision
-      let stamps = try await stolen.history("r/Slot/1").value.items.compactMap(\.stamp)
+      let revision = try await stolen.put("rota/1", "x", options: WriteOptions(actor: claim)).revision
+      let stamps = try await stolen.history("rota/1").value.items.compactMap(\.stamp)
       let gateway = " via a/node/england-2"
       #expect(
         stamps.map(\.writer.description) == [
           "b/service/booking", "b/token/web" + gateway, "b/service/booking" + gateway,
         ])
       #expect(stamps.allSatisfy { abs($0.time.milliseconds - Clock.wall().milliseconds) < 300_000 })
-      #expect(try await lab.does("kv", "history", "r/Slot/1", "--keyspace", "wales").contains("b/token/web" + gateway))
+      #expect(try await lab.does("kv", "history", "rota/1", "--keyspace", "wales").contains("b/token/web" + gateway))
       func audit(_ who: String, since: String = "1h") async throws -> [String] {
         let lines = try await lab.quartet("audit", "--by", who, "--since", since).text.split(separator: "\n")
         return lines.map { String($0.split(separator: "  ")[3]) }
       }
-      #expect(try await audit("B") == ["put before/grants", "put r/Slot/1", "put r/Slot/1", "put r/Slot/1"])
-      #expect(try await audit("b/token/web") == ["put r/Slot/1"])
+      #expect(try await audit("B") == ["put rota/1", "put r/Slot/1", "put rota/1", "put rota/1"])
+      #expect(try await audit("b/token/web") == ["put rota/1"])
       #expect(try await audit("B", since: "1/1/2090") == [])
       try await lab.client.keyspace("wales").compact(revision)
       let own = try await audit("health/person/operator")

@@ -99,7 +99,9 @@ extension ClusterScenarios {
     private func issuers(_ lab: LabCluster, _ pki: LabCertificates) async throws {
       let deputy = try pki.issue("health", "person/deputy", Self.due).certificate
       #expect(try await lab.does("cluster", "status", "--tls-certificate", deputy).contains("you will be locked out"))
-      try await lab.does("token", "create", "web", "--role", "booking", "--expires", "1h", "--tls-certificate", deputy)
+      try await lab.does(
+        "token", "create", "web", "--role", "booking", "--supplier", "health", "--expires", "1h", "--tls-certificate",
+        deputy)
       #expect(try await !lab.does("cluster", "status").contains("token/web"), "it is short-lived, and young")
       #expect(try await lab.does("token", "list").contains("health/person/deputy"))
       try await lab.does("token", "renew", "web", "--overlap", "10m")

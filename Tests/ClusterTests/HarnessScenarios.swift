@@ -18,6 +18,7 @@ extension ClusterScenarios {
     @Test func plainKeys() async throws {
       try await LabCluster.with(Self.threeNodes) { lab in
         let tester = try LoadTester(lab)
+        try await lab.grantEverything()
         try await lab.client.keyspace("england").put("bench/2027-01/rota", "somebody else's")
         #expect(try await tester.run("run --kill supplier", code: 64).errors.contains("--fault-command"))
 
@@ -69,7 +70,8 @@ extension ClusterScenarios {
         let certificates = try #require(lab.certificates)
         let keys = try tester.writeKeyFile()
         _ = try await lab.does("grant", "health/person/operator", "administrator", "a/service/serve", "serve")
-        let token = try await lab.quartet("token", "create", "load", "--role", "call-handling,dispatch", "--serve")
+        let token = try await lab.quartet(
+          "token", "create", "load", "--role", "call-handling,dispatch", "--supplier", "health", "--serve")
         try LabFiles.write(token.output, to: "\(lab.directory)/token")
         let own = try certificates.issue("a", "service/serve")
         let web = try certificates.issue("a", "node/england/web")

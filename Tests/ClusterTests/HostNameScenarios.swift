@@ -67,7 +67,8 @@ extension ClusterScenarios {
       try hosts.setHosts(addresses)
       try await hosts.run(
         """
-        mkdir .quartet; $quartet cluster init --topology nodes.topology \(person) --write .quartet/cluster.json
+        mkdir .quartet; $quartet cluster init --topology nodes.topology \(person) --write .quartet/cluster.json \
+          --backup-suppliers 0
         until $quartet cluster status; do :; done
         $quartet cluster apply nodes.topology
         until $quartet cluster transfer wales wales; do :; done

@@ -18,6 +18,7 @@ extension ClusterScenarios {
       try await LabCluster.with(LabCluster.Options(usesTLS: true).onThreeNodes) { lab in
         try await lab.untilCaughtUp()
         let wales = lab.client.keyspace("wales")
+        try await lab.grantEverything(to: "b/service/other")
         try await owner(lab, wales)
         try await pausedHolder(wales)
         try await turns(lab, wales)

@@ -11,14 +11,14 @@ import Testing
 
 @Suite("The set-up in MACHINES.md")
 struct SetUpLengthTests {
-  @Test("A dispatcher can work after at most 25 commands")
+  @Test("A dispatcher can work after at most five commands")
   func commands() throws {
     let page = LabFiles.text(of: Lab.package + "/cluster/MACHINES.md")
     let setUp = try #require(page.firstMatch(of: /(?s)## Before you begin\n.*## Sign in a dispatcher\n.*?\n##/))
     let blocks = setUp.output.matches(of: /(?s)```\w*\n(.*?)```/).map { String($0.1) }
     let commands = blocks.flatMap { $0.replacing(/(?s)<<END\n.*?\nEND/, with: "").split(separator: "\n") }
-    #expect(commands.last?.hasPrefix("quartet token create") == true)
-    #expect(commands.count <= 25)
+    #expect(commands.contains { $0.hasPrefix("quartet token create") })
+    #expect(commands.count <= 5)
     // A loop, a list or a pipe would hide further commands in one line.
     #expect(commands.filter { $0.contains(/[;&|`]|\$\(|^(for|while|until)\b/) } == [])
   }
@@ -29,18 +29,18 @@ extension ClusterScenarios {
   struct SevenMachines {
     @Test("The manual's commands work under load, and cuts lose nothing")
     func operated() async throws {
-      try await Machines.with { machines in
+      try await Machines.with(isPrepared: false) { machines in
         try await checkPackage(machines)
-        try await machines.start()
+        try await setUp(machines)
+        try await machines.addServices()
         let withoutKeys = try await machines.shell("quartet encounter open --service wales/7A1AU 2>&1 || true")
         #expect(withoutKeys.contains("needs its key file"))
         // Check that core dumps are disabled: the /proc files of a non-dumpable process belong to root.
         #expect(try await machines.shell("stat -c %u /proc/$(cat england-1/pid)/status") == "0\n")
         try await signInDispatcher(machines)
-        try await machines.manual("Let clinicians read flags and medicines")
-        try await machines.manual("Give the servers their own rules")
         try await deployRules(machines)
         try await checkRefusals(machines)
+        try await rotate(machines)
         try await MachineDesks.working(on: machines) { desks in
           var replacements: [Interval] = []
           for name in Lab.isLong ? machines.names : ["england-2"] {
@@ -77,10 +77,38 @@ extension ClusterScenarios {
       #expect(page.contains("quartet cluster replace NODE") && page.contains("\\-\\-accept\\-loss\\-of"))
     }
 
-    /// Starts the FHIR servers and signs in a dispatcher, as in the manual. `--long year` covers monitoring and timers.
+    private func setUp(_ machines: Machines) async throws {
+      let plan = try await machines.shell("quartet-deploy up --plan; ls")
+      #expect(plan.contains("backup writers: england-1 wales-2\n") && !plan.contains("pki"), "\(plan)")
+      #expect(try await machines.manual("Set up").contains("fhir-2.example.org answers an authenticated read"))
+      let status = try await machines.untilStatus()
+      #expect(status["goals"]?.array?.count == 2 && status["posture"] == [])
+      #expect(try await machines.shell("quartet kv range r/ --prefix --count --keyspace england") == "0\n")
+      try await machines.shell("mv pki/root.key root.offline")
+    }
+
+    /// Rotates the data key, and then checks that the kit has lost nothing.
+    private func rotate(_ machines: Machines) async throws {
+      let waiting = try await machines.shell(
+        """
+        quartet encounter open --service wales/7A1AU --index-keys index-keys.json > /dev/null
+        quartet-deploy rotate > /dev/null || echo "exit code $?"
+        jq '.data | length' index-keys.json
+        """)
+      #expect(waiting == "exit code 75\n2\n")
+      let counts = try await machines.shell(
+        """
+        quartet-deploy rotate --yes > /dev/null
+        mkdir kit && tar -C kit -xf recovery-kit.tar && cmp kit/pki/root.key root.offline && mv root.offline pki/root.key
+        jq '.data | length' index-keys.json fhir-1.example.org/etc/quartet-serve/index-keys.json kit/all-keys.json
+        stat -c %a recovery-kit.tar all-keys.json
+        """)
+      #expect(counts == "1\n1\n2\n600\n600\n")
+    }
+
+    /// Signs in a dispatcher, as in the manual. `--long year` covers monitoring and timers.
     private func signInDispatcher(_ machines: Machines) async throws {
-      try await machines.manual("Start the FHIR servers")
-      let token = try await machines.manual("Sign in a dispatcher").split(separator: "\n").joined()
+      let token = try await machines.manual("Sign in a dispatcher").prefix { $0 != "\n" }
       for server in ["fhir-1.example.org", "fhir-2.example.org"] {
         let queue = try await eventually("\(server) knows the token") {
           try? await machines.shell(
@@ -97,7 +125,7 @@ extension ClusterScenarios {
           "curl -sS --oauth2-bearer \(token) 'https://\(server)/fhir/R4/Task?dispatch-queue=england/RX6'")
       }
       try await machines.shell("cp \(master) older.json")
-      let token = try await machines.shell("quartet token create locum --role dispatch --serve").dropLast()
+      let token = try await machines.shell("quartet token create locum --role dispatch --supplier care").dropLast()
       _ = try await eventually("the server names the deployment") {
         try await read(token, at: second).contains("quartet-deploy rules") ? true : nil
       }
@@ -118,8 +146,7 @@ extension ClusterScenarios {
       let fetched = try await machines.shell(
         """
         rm \(master)
-        quartet-deploy servers \(second) > /dev/null
-        ssh \(second) grep -c -e --rules /etc/quartet-serve/options
+        quartet token renew locum 2>&1 | grep -c 'master rules are not' || [ $? = 2 ]
         quartet-deploy rules || [ $? = 75 ]
         quartet rules export
         ssh \(second) 'echo damaged > /etc/quartet-serve/cluster.rules.json'

@@ -13,16 +13,14 @@ import Testing
 @testable import QuartetServerSupport
 
 extension LabCluster {
-  fileprivate var master: String { directory + "/cluster.rules.json" }
-
   /// Changes the cluster and not the rules file, as a modified node or another administrator's machine would.
   @discardableResult
   fileprivate func forge(_ words: String...) async throws -> String {
     try LabFiles.write(LabFiles.bytes(of: clusterFile), to: directory + "/other.json")
-    let result = try await quartet(words: words + ["--cluster", directory + "/other.json"])
+    let other = ["--cluster", directory + "/other.json"]
+    _ = try await quartet(words: ["rules", "export", "--yes"] + other)
+    let result = try await quartet(words: words + other)
     guard result.code == 0 else { throw LabFailure("\(words): \(result.errors)") }
-    let hasServers = try await does("grant", "list").contains("a/service/fhir")
-    #expect(result.errors.contains("There is no master rules file here") == hasServers, "\(words): \(result.errors)")
     return String(result.text.dropLast())
   }
 
@@ -68,11 +66,21 @@ extension ClusterScenarios {
     func commands() async throws {
       try await LabCluster.with(LabCluster.Options(usesTLS: true).onThreeNodes) { lab in
         let pki = try #require(lab.certificates)
-        try await lab.refuses("rules", "export", "--yes", saying: "has no grants")
         try await lab.does("grant", "health/person/operator", "administrator", "a/service/fhir", "serve")
+        for name in ["kept", "lost"] {
+          try await lab.does("token", "create", name, "--role", "booking", "--supplier", "health")
+        }
+        let options = [
+          "--tls-certificate", try pki.issue("a", "service/fhir").certificate, "--index-keys", "development",
+        ]
+
+        // Without the master rules, access is only ever removed, and no server starts.
+        try LabFiles.remove(lab.rulesFile)
+        try await lab.refuses("token", "renew", "kept", "--overlap", "0s", saying: "master rules are not at")
+        try await lab.refuses("grant", "b/", "records", saying: "master rules are not at")
+        try await lab.does("token", "revoke", "lost")
+        #expect(try await lab.quartet(words: ["serve"] + options).errors.contains("needs the rules file"))
         try await lab.refuses("rules", "export", saying: "approve with --approve")
-        let options = ["--tls-certificate", try pki.issue("a", "service/fhir").certificate, "--rules", lab.master]
-        #expect(try await lab.quartet(words: ["serve"] + options).code == 65)
         try await lab.does("rules", "export", "--yes")
 
         try await keepsUp(lab, certificate: try pki.issue("b", "service/booking").certificate)
@@ -84,7 +92,7 @@ extension ClusterScenarios {
     private func keepsUp(_ lab: LabCluster, certificate: String) async throws {
       let commands = [
         "role set rota write:wales:rota/", "grant b/service/ rota b/service/booking booking",
-        "token create web --role rota", "grant health/token/web booking --serve", "token renew web",
+        "token create web --role rota --supplier health", "grant health/token/web booking --serve", "token renew web",
         "role set rota read:wales:rota/", "cert revoke \(certificate) --reason lost",
         "cert revoke \(certificate) --undo", "cert revoke b/service/booking --reason left",
         "cert revoke b/service/booking --accept \(certificate)", "cert revoke b/service/booking --undo",
@@ -101,10 +109,12 @@ extension ClusterScenarios {
     }
 
     private func ignoresForgeries(_ lab: LabCluster) async throws {
-      for name in ["desk", "leaver"] { try await lab.does("token", "create", name, "--role", "booking") }
+      for name in ["desk", "leaver"] {
+        try await lab.does("token", "create", name, "--role", "booking", "--supplier", "health")
+      }
       try await lab.forge("role", "set", "forged", "read:*:")
       try await lab.forge("grant", "b/service/booking", "records", "health/token/desk", "records")
-      try await lab.forge("token", "create", "forged", "--role", "records")
+      try await lab.forge("token", "create", "forged", "--role", "records", "--supplier", "health")
       try await lab.forge("token", "revoke", "leaver")
 
       try await lab.does("grant", "b/service/booking", "dispatch")
@@ -120,7 +130,7 @@ extension ClusterScenarios {
       // An approval covers only what its plan showed.
       let code = try #require(
         JSONValue(parsing: try await lab.does("rules", "export", "--plan", "--json"))["code"]?.string)
-      try await lab.forge("token", "create", "late", "--role", "records")
+      try await lab.forge("token", "create", "late", "--role", "records", "--supplier", "health")
       try await lab.refuses("rules", "export", "--approve", code, saying: "not that of these differences")
       try await lab.does("token", "revoke", "late")
 
@@ -135,7 +145,7 @@ extension ClusterScenarios {
     private func serves(_ lab: LabCluster, _ options: [String]) async throws {
       let server = try await LabServer(lab, options)
       defer { server.process.destroy() }
-      let token = try await lab.forge("token", "create", "night", "--role", "dispatch")
+      let token = try await lab.forge("token", "create", "night", "--role", "dispatch", "--supplier", "health")
       func awaitAnswer(_ text: String) async throws {
         _ = try await eventually("the server answers '\(text)'") {
           let read = try await FHIRCaller(address: server.address, token: token).send("GET", "Slot/1")
@@ -155,14 +165,14 @@ extension ClusterScenarios {
       try await lab.does("rules", "export", "--approve", try #require(plan["code"]?.string))
       try await awaitAnswer("it has only the role dispatch")
 
-      let good = LabFiles.bytes(of: lab.master)
-      try LabFiles.write(Array(good.prefix(100)), to: lab.master)
+      let good = LabFiles.bytes(of: lab.rulesFile)
+      try LabFiles.write(Array(good.prefix(100)), to: lab.rulesFile)
       try await untilLogged("the previous rules stay in use")
       try await awaitAnswer("it has only the role dispatch")
       #expect(try await lab.quartet(words: ["serve"] + options).code == 65)
-      #expect(try await lab.quartet("token", "create", "more", "--role", "dispatch").code == 65)
+      #expect(try await lab.quartet("token", "create", "more", "--role", "dispatch", "--supplier", "health").code == 65)
       #expect(try await lab.quartet("token", "revoke", "desk").code == 75, "a broken file delays no revocation")
-      try LabFiles.write(good, to: lab.master)
+      try LabFiles.write(good, to: lab.rulesFile)
 
       try await lab.kill("scotland-1", "wales-1")
       #expect(try await lab.quartet("token", "revoke", "night", "--timeout", "500ms").code == 75)
@@ -173,7 +183,7 @@ extension ClusterScenarios {
       // No export undoes a revocation that the cluster has missed.
       for name in ["scotland-1", "wales-1"] { try lab.start(name) }
       try await lab.untilCaughtUp()
-      try await lab.forge("token", "create", "deputy", "--role", "dispatch")
+      try await lab.forge("token", "create", "deputy", "--role", "dispatch", "--supplier", "health")
       try await lab.refuses("rules", "export", "--yes", saying: "repeat the command that removed it")
       try await lab.does("token", "revoke", "night")
       try await lab.does("rules", "export", "--yes")
@@ -191,7 +201,7 @@ extension ClusterScenarios {
         try await lab.does("token", "create", "desk", "--role", "dispatch", "--supplier", "A")
         try await lab.does("rules", "export", "--yes")
         let point = try await lab.client.keyspace("system").put("before", "x").revision
-        try await lab.forge("token", "create", "forged", "--role", "records")
+        try await lab.forge("token", "create", "forged", "--role", "records", "--supplier", "health")
         try await lab.forge("token", "revoke", "desk")
         try await lab.does("kv", "put", "latest", "kept", "--keyspace", "wales")
         try await lab.does("backup", "create")
@@ -203,7 +213,8 @@ extension ClusterScenarios {
         #expect(try await lab.quartet(words: words + ["--plan"]).code != 0)
         #expect(try await lab.quartet(words: compromised + ["--plan", "--time", "1s ago"]).code == 64)
         let byPoint = try await lab.quartet(words: compromised + ["--plan", "--at", "system:\(point)"])
-        let byFile = try await lab.quartet(words: compromised + ["--rules", lab.master, "--into", place + "/restored"])
+        let byFile = try await lab.quartet(
+          words: compromised + ["--rules", lab.rulesFile, "--into", place + "/restored"])
         for result in [byPoint, byFile] {
           try #require(result.code == 0, "\(result.errors)")
           let report = try JSONValue(parsing: result.output)
@@ -231,11 +242,11 @@ extension ClusterScenarios {
       try LabFiles.run(
         "sh", "-ec",
         """
-        cd \(place); mkdir -p storage/scotland-1/repository; cp -r backups own; cp -r backups shared
-        rm -r own/*/*/scotland-1.*; mv shared/* shared/\(Identifier.random().hex)
+        cd \(place); mkdir -p storage/scotland-1/repository; cp -r backups wales-1; cp -r backups shared
+        rm -r wales-1/*/*/scotland-1.*; mv shared/* shared/\(Identifier.random().hex)
         """)
       return lab.nodes.map { lab.data($0.name) }
-        + ["own", "shared", "storage/scotland-1/repository"].map { place + "/" + $0 }
+        + ["wales-1", "shared", "storage/scotland-1/repository"].map { place + "/" + $0 }
     }
 
     private func bootstrap(_ lab: LabCluster, from restored: String) async throws {

@@ -40,7 +40,8 @@ extension ClusterScenarios {
       }
     }
 
-    @Test("An isolated supplier's files are named, its nodes found no cluster, and a readmission adds none by itself")
+    @Test(
+      "An isolated supplier's files are left out, its nodes found no cluster, and a readmission adds none by itself")
     func isolatedSupplier() async throws {
       let place = try LabFiles.temporaryDirectory()
       defer { try? LabFiles.remove(place) }
@@ -54,12 +55,13 @@ extension ClusterScenarios {
 
         let survivors = [lab.data("england-1"), lab.data("wales-1")]
         let report = try await lab.quartet(words: ["restore", "--into", place + "/restored"] + survivors).text
-        #expect(report.contains("belongs to wales-1, whose supplier is isolated"))
+        #expect(report.contains("the files of wales-1 are left out"))
 
         try LabFiles.run("sh", "-c", "cd \(place)/backups/*/wales && rm -r england-* northern-* scotland-*")
         let sources = ["restore", place + "/backups", "--key", place + "/backup.key", "--at", "wales:\(before)"]
         let plan = try await lab.quartet(words: sources + ["--plan"])
-        #expect(plan.text.contains("--without wales-1 leaves them out"), "\(plan.errors)")
+        #expect(plan.code != 0 && plan.errors.contains("add --with wales-1"), "\(plan.errors)")
+        #expect(try await lab.quartet(words: sources + ["--plan", "--with", "wales-1"]).code == 0)
 
         for node in lab.nodes {
           try LabFiles.remove(lab.data(node.name))

@@ -27,6 +27,7 @@ extension ClusterScenarios {
     @Test("Clients with wrong or revoked certificates are refused, and only administrators steer the cluster")
     func clients() async throws {
       try await withCluster { lab, pki in
+        try await lab.grantEverything(to: "a/", "b/", "health/")
         try await refusals(lab, pki)
         try await controlRows(lab, pki)
         try await replacement(lab)
@@ -39,6 +40,7 @@ extension ClusterScenarios {
     @Test("Writes go on through 250 reconnections, a revoked supplier, renewals and a false peer")
     func nodes() async throws {
       try await withCluster { lab, pki in
+        try await lab.grantEverything(to: "a/", "b/", "health/")
         try await crowd(lab, pki)
         try await lab.untilCaughtUp()
         try await revokedAuthority(lab, pki)
@@ -149,6 +151,7 @@ extension ClusterScenarios {
           lab.nodes[1].http, "/keyspaces/system/v3/kv/put", body: body, as: files)
         #expect(answer.text.hasPrefix("HTTP/1.1 403") && answer.text.contains("person"), "\(answer.text)")
 
+        guard files != pki.files("wales-1") else { continue }
         _ = try await system.put("c0", "beside")
         _ = try await system.delete(KeyRange(start: "b", end: "c/"))
         _ = try await client.keyspace("wales").put("c/note", "elsewhere")

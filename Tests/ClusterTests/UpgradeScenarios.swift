@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetClient
 import QuartetModel
+import QuartetTestSupport
 import QuartetWire
 import Testing
 
@@ -62,6 +63,38 @@ extension ClusterScenarios {
         #expect(Set(records.map(\.failure)) == [""])
         try await lab.does("cluster", "verify")
         for node in lab.nodes { #expect(!lab.log(node.name).contains("left service")) }
+      }
+    }
+
+    @Test("A cluster without grants is told what would be refused, and then is upgraded under load")
+    func withoutGrants() async throws {
+      try await LabCluster.with(LabCluster.Options(usesTLS: true, program: released)) { lab in
+        try LabFiles.remove(lab.rulesFile)
+        let pki = try #require(lab.certificates)
+        let service = try QuartetClient(
+          nodes: lab.nodes.map(\.client), options: .init(timeout: .hangLimit, tls: pki.issue("a", "service/calls")))
+        defer { service.close() }
+        try await service.keyspace("wales").put("app/first", "x")
+        try LabFiles.run(released, "token", "create", "cad", "--role", "dispatch", "--cluster", lab.clusterFile)
+        let written = Collected<Revision>()
+        let load = Task { while true { written.add(try await service.keyspace("wales").put("app/k", "x").revision) } }
+        defer { load.cancel() }
+
+        let listed = try await lab.does("cluster", "upgrade")
+        #expect(listed.contains("a/service/calls") && listed.contains("the role dispatch of health/token/cad"))
+        let server = try await lab.quartet("serve", "--check")
+        #expect(["own certificate", "rules file", "key file"].allSatisfy(server.errors.contains), "\(server.errors)")
+        try await lab.does("rules", "export", "--yes")
+        try await lab.does("role", "set", "app", "write:wales:app/")
+        try await lab.does("grant", "health/person/operator", "administrator", "a/service/calls", "app")
+        try await lab.does("grant", "health/token/cad", "dispatch", "--serve")
+        try await lab.does("grant", "health/token/cad", "dispatch", "--undo")
+        #expect(try await !lab.does("cluster", "upgrade").contains("would refuse"))
+
+        try await restart(lab.nodes, of: lab, with: nil)
+        let count = written.all.count
+        _ = try await eventually("the service still writes") { written.all.count > count ? true : nil }
+        #expect(try await lab.awaitStatus(lab.nodes[0].name).facts.settings.history == nil)
       }
     }
 
@@ -214,7 +247,8 @@ extension ClusterScenarios {
           wait
           """)
         for name in machines.names { try await machines.manual("Move a cluster from one machine", node: name) }
-        try await machines.start(isMoved: true)
+        try await machines.shell("jq '.data = [\"clear\"]' index-keys.json > keys && cat keys > index-keys.json")
+        try await machines.manual("Move a cluster from one machine", block: 1)
         try await machines.untilStatus()
         try await machines.shell(
           "quartet cluster verify && quartet fhir export --index-keys index-keys.json --out after.ndjson")

@@ -72,9 +72,10 @@ extension ClusterScenarios {
       let files = try #require(lab.certificates).issue("b", "service/booking")
       let booking = try QuartetClient(clusterFile: lab.clusterFile, options: .init(tls: files))
       defer { booking.close() }
+      try await lab.does("grant", "health/person/operator", "administrator", "b/service/booking", "booking")
       var watch = booking.keyspace("wales").watch(KeyRange(prefix: "r/Slot/")).makeAsyncIterator()
       _ = try await watch.next()
-      try await lab.does("grant", "health/person/operator", "administrator")
+      try await lab.does("grant", "b/service/booking", "booking", "--undo")
       try await wales.put("r/Slot/1", "secret")
       #expect(await #expect(throws: QuartetError.self) { try await watch.next() }?.code == .unauthorised)
     }

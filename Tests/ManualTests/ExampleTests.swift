@@ -1,5 +1,6 @@
 import QuartetClient
 import QuartetEncounters
+import QuartetModel
 import QuartetSystem
 import QuartetTestSupport
 import QuartetTesting

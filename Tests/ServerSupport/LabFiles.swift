@@ -9,7 +9,7 @@ enum LabFiles {
   static func write(_ text: String, to path: String) throws { try write(Array(text.utf8), to: path) }
 
   /// Writes the file in one step, so that every reader sees the old or the new.
-  static func write(_ bytes: [UInt8], to path: String) throws { try LocalFiles.replace(path, with: bytes) }
+  static func write(_ bytes: [UInt8], to path: String) throws { try LocalFiles.replace(path, with: bytes, mode: 0o600) }
 
   static func bytes(of path: String) -> [UInt8] { (try? LocalFiles.contents(of: path, limit: .max)) ?? [] }
 

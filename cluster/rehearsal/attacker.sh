@@ -16,20 +16,20 @@ details_read_by() {
   { grep -aoFf patients-details patient-rows || true; } | sort -u
 }
 
-# A modified node can commit whatever an administrator can. A second cluster file stands in for that, because it has no
-# rules file beside it.
+# A modified node can commit whatever an administrator can. A second cluster file stands in for that, because it has
+# its own copy of the rules file.
 forge_token() {
   local secret patient
   patient=fhir/R4/$(grep -m 1 -o '^r/Patient/[^[:space:]]*' rows-before | cut -c 3-)
   cp nodes/cluster.json nodes/forger.json
+  cp nodes/cluster.rules.json nodes/forger.rules.json
   quietly quartet token create forged --role records --supplier B --cluster nodes/forger.json
   secret=$(grep -o 'quartet_[0-9a-f]*' output)
-  await "a server without the rules file accepts the forged token" may_read "$open_server/$patient" "$secret"
-  await "the server with the rules file warns" grep -q 'allows more than.*b/token/forged' "$guarded_server.log"
+  await "the server warns" grep -q 'allows more than.*b/token/forged' "$fhir_server.log"
   : > forged-reads
-  if may_read "$guarded_server/$patient" "$secret"; then echo "$guarded_server" > forged-reads; fi
-  say "A FHIR server without the rules file shows it a patient. The server with the file logs:"
-  grep -m 1 'allows more than' "$guarded_server.log" | print_start_of 1
+  if may_read "$fhir_server/$patient" "$secret"; then echo "$fhir_server" > forged-reads; fi
+  say "The FHIR server compares it with its rules file, and logs:"
+  grep -m 1 'allows more than' "$fhir_server.log" | print_start_of 1
 }
 
 read_records() {

@@ -95,7 +95,7 @@ print_figures() {
   figure attack "$overwritten records overwritten, $flooded MiB of flood; $(counted attackers-rows row) of it left"
   figure stolen "$(wc -l < read-details) of $(wc -l < patients-details) names, numbers and addresses, with the service's key file"
   figure 'from disks' "$(wc -l < stolen-details) of them, without that file"
-  figure 'forged token' "$(counted forged-reads patient) read at the server with the rules file, and 1 at a server without it"
+  figure 'forged token' "$(counted forged-reads patient) read"
   figure 'after rotation' "$(wc -l < still-readable) of them in the cluster's rows, with that file"
   figure 'access log' "$(counted logged-patients patient); a holder of the key file can read without a trace"
   figure 'never done' "$(counted never-done operation)"

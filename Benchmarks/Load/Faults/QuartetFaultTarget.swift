@@ -37,7 +37,10 @@ struct QuartetFaultTarget: FaultTarget {
   func bootstrap() throws {
     let topology = "\(files.data)/nodes.topology"
     try System.write("data = \"\(files.data)\"\n\n\(nodeTables)", to: topology)
-    try administer(["init", "--topology", topology, "--write", clusterFile])
+    try administer(["init", "--topology", topology, "--write", clusterFile, "--backup-suppliers", "0"])
+    for words in [["role", "set", "probe", "write:*:", "read:system:"], ["grant", "c/service/probe", "probe"]] {
+      try files.run([program] + words + ["--cluster", clusterFile])
+    }
   }
 
   func transferLeadership(from leader: FaultTopology.Node, to successor: FaultTopology.Node) throws {

@@ -21,7 +21,7 @@ package struct ClusterAccess: Sendable {
 
   /// Reads the key file. Returns nil if neither the option nor the environment names one.
   package func keys() throws(CommandFailure) -> IndexKeys? {
-    let file = try IndexKeyFile(invocation)
+    let file = try IndexKeyFile(invocation, isSecret: tls != nil)
     return file.path == nil ? nil : file.keys
   }
 }

@@ -128,7 +128,7 @@ package enum LocalFiles {
     return 0
   }
 
-  static func syncDirectory(_ path: String) throws(FileProblem) {
+  package static func syncDirectory(_ path: String) throws(FileProblem) {
     let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     guard descriptor >= 0 else { throw FileProblem("open", path) }
     defer { close(descriptor) }

@@ -1,6 +1,6 @@
 public import QuartetBase
 public import QuartetClient
-import QuartetEncounters
+package import QuartetEncounters
 import QuartetJSON
 import QuartetModel
 
@@ -60,6 +60,8 @@ public struct Exporter<Store: KeyValueStore> {
   /// Called with `Type/id` of each resource whose call could not be read to check its patient. The resource is exported
   /// unchanged.
   public var onUnchecked: (String) -> Void = { _ in }
+  /// If set, the export omits what was erased after its revision. These keys name the erasures' tombstones.
+  package var erasureKeys: IndexKeys?
 
   /// - Parameters:
   ///   - write: called with each resource, followed by a line feed.
@@ -111,7 +113,7 @@ public struct Exporter<Store: KeyValueStore> {
   private func export(
     _ rows: [KeyValue], of store: Store, _ silent: inout Set<Nation>, counting exported: inout Exported
   ) async throws {
-    let selected = try rows.compactMap { try select($0, in: exported.keyspace) }
+    let selected = try await withoutErased(rows, of: store).compactMap { try select($0, in: exported.keyspace) }
     let (home, revision) = (Nation(store.name) ?? .england, exported.revision)
     var links = PatientLinkRowCache(silent: silent)
     let standings = await links.standings(of: selected.map { ($0.json, home) }) { nation, keys in
@@ -130,6 +132,21 @@ public struct Exporter<Store: KeyValueStore> {
       let line: [UInt8] = json == resource.json && !resource.bytes.contains(0x0A) ? resource.bytes : json.serialized()
       try write(line + [0x0A])
       exported.count += 1
+    }
+  }
+
+  private func withoutErased(_ rows: [KeyValue], of store: Store) async throws -> [KeyValue] {
+    guard let erasureKeys, !rows.isEmpty else { return rows }
+    let keys: [Key] = rows.map { row in
+      let parts: [String] = row.key.parts
+      guard parts.count == 3, let id = ResourceID(parts[2]) else { return Key("quartet/erased/") }
+      return Keys.erased(parts[1], id, erasureKeys)
+    }
+    let tombstones = try await store.get(keys, options: ReadOptions(timeout: timeout)).value
+    // An id can be used again, so only what was written before its tombstone is erased.
+    return zip(rows, tombstones).compactMap { row, tombstone in
+      guard let tombstone else { return row }
+      return tombstone.modRevision < row.modRevision ? row : nil
     }
   }
 

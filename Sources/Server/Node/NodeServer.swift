@@ -78,6 +78,10 @@ public final class NodeServer: Sendable {
     let log = NodeLog(node: configuration.node.id.name, level: configuration.logLevel, isJSON: configuration.logsJSON)
     log.info("starting with the data directory '\(configuration.dataDirectory)'")
     let tls = try configuration.tls.map { try NodeTLS($0, of: configuration.advertised, log: log) }
+    for directory in [configuration.dataDirectory, configuration.backup?.directory].compactMap(\.self)
+    where DataDirectoryCheck.isErasedAtStop(directory) {
+      throw NodeStartError("systemd erases '\(directory)' when the node stops (PrivateTmp): choose a directory outside /tmp and /var/tmp")
+    }
     var random = SystemRandomNumberGenerator()
     let (record, stores) = try storage.open(configuration) { log.warning($0) }
     if !record.damage.isEmpty { log.error("this node will not vote or stand for election until it has caught up: \(record.damage)") }
@@ -115,6 +119,13 @@ public final class NodeServer: Sendable {
       self.stores = stores
       do { states = try stores.openStates(of: record.groups) } catch {
         throw NodeStartError(error, in: configuration.dataDirectory)
+      }
+      if tls == nil, record.restoredHasHadTLS || states.contains(where: { $0.store.hasHadTLS }) {
+        for state in states { state.store.close() }
+        stores.close()
+        throw TLSError(
+          "the data in '\(configuration.dataDirectory)' is from a cluster with TLS, and anybody could use it without: "
+            + "add the [tls] table to the settings")
       }
       self.record = record
       let peerCertificates = PeerCertificates()
@@ -171,17 +182,16 @@ public final class NodeServer: Sendable {
         reactor, mailbox, context, record, replicas, PeerLinks(listener: peerListener), clientListener: clientListener)
       let workers = try startWorkers()
       let context = context
-      let retention = context.configuration.history.map { history in
-        let rule = Retention(history: history, node: context.configuration.node.id.name, client: gateway.client, mailbox: mailbox)
-        return Task { await rule.run() }
-      }
+      let rule = Retention(
+        history: context.configuration.history, node: context.configuration.node.id.name, client: gateway.client, mailbox: mailbox)
+      let retention = Task { await rule.run() }
       let ending = Ending()
       let handed = Handover(value: loop)
       let stores = Handover(value: stores)
       let thread = try WorkerThread(name: "reactor") {
         let loop = handed.value
         loop.reactor.run(loop)
-        retention?.cancel()
+        retention.cancel()
         context.backupQueue.close()
         gateway.server.stop()
         gateway.client.close()

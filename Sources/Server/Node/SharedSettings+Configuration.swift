@@ -4,11 +4,11 @@ import QuartetWire
 
 extension SharedSettings {
   /// Collects the settings that SETTINGS.md asks to be the same on all nodes.
-  init(_ configuration: NodeConfiguration) {
+  init(_ configuration: NodeConfiguration, defaultHistory: Interval? = nil) {
     let raft: NodeConfiguration.Raft = configuration.raft
     func text(_ time: Interval) -> String { SettingsValue.duration(time).description }
     self.init(
-      history: configuration.history,
+      history: configuration.history ?? defaultHistory,
       others: [
         Setting("service.etcd-keyspace", configuration.service.etcdKeyspace?.description ?? "off"),
         Setting("raft.heartbeat", text(raft.heartbeat)),

@@ -27,11 +27,11 @@ package final class FHIRServer: Sendable {
     /// The servers to which a dispatch board in a browser fails over if this one stops answering. Web pages loaded from
     /// those servers are allowed to send cross-origin requests to this one.
     package var otherServers: [FailoverServer] = []
-    /// Whether a read of a restricted patient's resources needs a reason.
-    package var guardsRestricted: Bool = false
+    /// The directory in which access log entries wait until the cluster has stored them.
+    package var journalDirectory: String?
     /// The initial OpenID Connect settings. ``FHIRServer/reload(_:)`` replaces them.
     package var openID: OpenIDSettings?
-    /// The initial rules file, if callers' access is limited by one.
+    /// The initial rules file. Nil for a cluster without TLS.
     package var rules: ApprovedRules?
 
     package init(address: Address) { self.address = address }
@@ -101,12 +101,11 @@ package final class FHIRServer: Sendable {
     restores = RestoreDetector(client)
     queues = QueueCache { store.stores[Int($0.rawValue) - 1] }
     self.survey = survey
-    oversight = AccessRecorder(cluster, guardsRestricted: settings.guardsRestricted, server: settings.name) {
-      log(LogLine(.warning, $0))
-    }
+    let warn: @Sendable (String) -> Void = { log(LogLine(.warning, $0)) }
+    let journal = settings.journalDirectory.map { AccessJournal(in: $0, keys: settings.indexKeys, report: warn) }
+    oversight = AccessRecorder(cluster, journal: journal, server: settings.name, report: warn)
     troubles = NationHealthCheck(cluster: cluster)
-    board = BoardEndpoint(cluster: store, isGuarded: settings.guardsRestricted, troubles: troubles, status: status) {
-      [callers] in
+    board = BoardEndpoint(cluster: store, troubles: troubles, status: status) { [callers] in
       callers?.isolatedSuppliers ?? []
     }
   }
@@ -160,8 +159,9 @@ package final class FHIRServer: Sendable {
   /// Flushes the buffered access log entries. Call this after ``stop()``.
   package func finishRecording() async {
     do { try await oversight.log.flush(timeout: .seconds(2)) } catch {
-      log(LogLine(.error, "\(oversight.log.waitingCount) reads may be missing from the access log: \(error.message)"))
+      log(LogLine(.warning, "\(oversight.log.waitingCount) reads wait on disk for the next start: \(error.message)"))
     }
+    oversight.log.journal?.close()
   }
 
   /// Loads the new data keys from a changed key file. Returns false if the file has other changes, which need a
@@ -393,10 +393,11 @@ package final class FHIRServer: Sendable {
     return response
   }
 
-  /// The header lets a deployment confirm that the server has loaded a rules file, even without a quorum.
+  /// The headers let a deployment confirm that the server has loaded a rules file or a data key, even without a quorum.
   private var liveness: HTTPResponse {
     var response: HTTPResponse = .text(.ok, "ok\n")
     if let limit = callers?.limit { response.headers.set("x-rules-serial", "\(limit.file.serial)") }
+    if let id = cluster.secrets.data.newestKeyID { response.headers.set("x-data-key", DataKeys.text(ofKeyID: id)) }
     return response
   }
 

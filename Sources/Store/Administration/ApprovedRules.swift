@@ -84,7 +84,7 @@ package struct ApprovedRules: Hashable, Sendable {
   }
 
   private func replacing(_ rows: [ControlKey: Value], unconfirmed: [String]) throws(Invalid) -> ApprovedRules {
-    guard rows != self.rows else { return self }
+    guard rows != self.rows || bytes.isEmpty else { return self }
     let own: [String] = bytes.isEmpty ? [] : [String(Digest(of: bytes).description.prefix(Self.hashDigits))]
     let members: [JSONMember] = rows.sorted { $0.key.key < $1.key.key }.map { key, value in
       JSONMember(String(decoding: key.key.bytes, as: UTF8.self), (try? JSONValue(parsing: value.bytes)) ?? .null)

@@ -6,6 +6,8 @@ public enum ControlKey: Hashable, Sendable {
   case group(keyspace: String)
   case nextReplica
   case goals
+  /// The choices of `cluster init`.
+  case setUp
   case level
   case era
   /// The revocation of a certificate or an authority, identified by the SHA-256 of its public key.
@@ -40,6 +42,7 @@ public enum ControlKey: Hashable, Sendable {
       switch parts[1] {
       case "next": .nextReplica
       case "goals": .goals
+      case "set-up": .setUp
       case "level": .level
       case "era": .era
       case "revoked": Digest(hexadecimal: name).map { .revoked($0) }
@@ -72,6 +75,7 @@ public enum ControlKey: Hashable, Sendable {
     case .group(let keyspace): Key("c/group/\(keyspace)")
     case .nextReplica: "c/next"
     case .goals: "c/goals"
+    case .setUp: "c/set-up"
     case .level: "c/level"
     case .era: "c/era"
     case .revoked(let hash): Key("c/revoked/\(hash)")
@@ -90,7 +94,7 @@ public enum ControlKey: Hashable, Sendable {
   public var isPermanent: Bool {
     switch self {
     case .node, .group, .nextReplica, .level, .era, .supplier: true
-    case .goals, .revoked, .revokedName, .role, .grant, .token, .drill, .drain: false
+    case .goals, .setUp, .revoked, .revokedName, .role, .grant, .token, .drill, .drain: false
     }
   }
 
@@ -98,7 +102,7 @@ public enum ControlKey: Hashable, Sendable {
   public var isLimitedInNumber: Bool {
     switch self {
     case .role, .grant, .token, .drill, .drain: true
-    case .node, .group, .nextReplica, .goals, .level, .era, .revoked, .revokedName, .supplier: false
+    case .node, .group, .nextReplica, .goals, .setUp, .level, .era, .revoked, .revokedName, .supplier: false
     }
   }
 
@@ -106,7 +110,7 @@ public enum ControlKey: Hashable, Sendable {
   package var isAccessRule: Bool {
     switch self {
     case .role, .grant, .token, .revoked, .revokedName, .supplier: true
-    case .node, .group, .nextReplica, .goals, .level, .era, .drill, .drain: false
+    case .node, .group, .nextReplica, .goals, .setUp, .level, .era, .drill, .drain: false
     }
   }
 
@@ -114,7 +118,7 @@ public enum ControlKey: Hashable, Sendable {
   public var isRevocation: Bool {
     switch self {
     case .revoked, .revokedName, .supplier: true
-    case .node, .group, .nextReplica, .goals, .level, .era, .role, .grant, .token, .drill, .drain: false
+    case .node, .group, .nextReplica, .goals, .setUp, .level, .era, .role, .grant, .token, .drill, .drain: false
     }
   }
 }

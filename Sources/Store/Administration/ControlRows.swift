@@ -15,6 +15,7 @@ public struct ControlRows: Hashable, Sendable {
   public private(set) var nextReplica: NextReplicaRow?
   /// The survival goals that membership changes must preserve.
   public private(set) var goals: [SurvivalGoal] = []
+  public private(set) var setUp: SetUpRow?
   /// The cluster's feature level, or nil if it is unchanged since bootstrap.
   public private(set) var level: UInt16?
   /// A counter that rises with each command that changes the desired members. It is 0 if the row is absent.
@@ -54,6 +55,7 @@ public struct ControlRows: Hashable, Sendable {
     case group(keyspace: String, GroupRow)
     case nextReplica(NextReplicaRow)
     case goals([SurvivalGoal])
+    case setUp(SetUpRow)
     case level(UInt16)
     case era(UInt32)
     case revoked(Digest, RevokedRow)
@@ -90,6 +92,7 @@ public struct ControlRows: Hashable, Sendable {
         case .goals:
           var reader = try MetadataRowParser(bytes)
           goals = try reader.texts("survives", "goals such as supplier+node") { SurvivalGoal(word: $0) }
+        case .setUp: setUp = SetUpRow(from: bytes)
         case .level:
           var reader = try MetadataRowParser(bytes)
           level = try reader.value("level").uint64.flatMap { UInt16(exactly: $0) }
@@ -135,7 +138,8 @@ public struct ControlRows: Hashable, Sendable {
     let valid = access.tokens.mapValues {
       AccessRules.Token(principal: $0.principal, roles: $0.roles.map(Role.plainName), expires: $0.expires)
     }
-    return AccessRules(grants: grants.mapValues { $0.map(Role.plainName) }, roles: Array(roles.values), tokens: valid)
+    return AccessRules(
+      grants: grants.mapValues { $0.map(Role.plainName) }, roles: Array(roles.values), tokens: valid, isAtServer: true)
   }
 
   /// The labels of the suppliers that are isolated, sorted.
@@ -174,6 +178,7 @@ public struct ControlRows: Hashable, Sendable {
       case .group(let keyspace, let row): puts[.group(keyspace: keyspace)] = row.bytes
       case .nextReplica(let row): puts[.nextReplica] = row.bytes
       case .goals(let goals): puts[.goals] = row(["survives": .array(goals.map { .string($0.word) })], []).serialized()
+      case .setUp(let row): puts[.setUp] = row.bytes
       case .level(let level): puts[.level] = row(["level": .integer(level)], []).serialized()
       case .era(let era): puts[.era] = row(["era": .integer(era)], []).serialized()
       case .revoked(let hash, let row): puts[.revoked(hash)] = row.bytes

@@ -49,7 +49,7 @@ extension Replicas {
     facts.rows.revision = control.copy.revision
     facts.rows.rows = control.copy.rows.filter { row in
       switch ControlKey(row.key) {
-      case .node, .goals, .level, .era, .supplier, .drill, .drain: true
+      case .node, .goals, .setUp, .level, .era, .supplier, .drill, .drain: true
       case .group(let keyspace): control.rows.groups[keyspace]?.home != nil
       default: false
       }

@@ -113,11 +113,6 @@ struct BackupFileChain: RestoreSource {
     return try link.batch(keys).rows.filter { $0.revision == revision }
   }
 
-  /// Returns the backup writers whose files supply the rows up to `point`.
-  func writers(through point: Revision) -> [String] {
-    links.filter { $0.file.label.after < point }.map(\.series.name.writer)
-  }
-
   /// Returns a revision after which to start reading, such that the last row at or before `point` is included.
   func start(beforeLastRowThrough point: Revision) -> Revision {
     let last = links[..<gaplessCount].last { $0.file.label.rowCount > 0 && $0.file.label.through <= point }

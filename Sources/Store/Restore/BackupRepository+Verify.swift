@@ -2,6 +2,7 @@ package import QuartetBackup
 package import QuartetBase
 package import QuartetNetwork
 import QuartetReplica
+import QuartetStorage
 
 extension BackupRepository {
   /// The result of verifying a repository's files.
@@ -51,6 +52,11 @@ extension BackupRepository {
       }
     }
     return verdict
+  }
+
+  /// Returns the earliest revision of a keyspace that some series can restore.
+  package func oldestRevision(of keyspace: String) -> Revision {
+    (series[keyspace] ?? []).compactMap { $0.files.first?.label.swept.revision }.min() ?? .zero
   }
 
   /// Reports each unusable file as a fault or a note. A corrupt file is always a fault. An unfinished file is only a

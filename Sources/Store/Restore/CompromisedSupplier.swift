@@ -12,7 +12,7 @@ package struct CompromisedSupplier {
   let rules: ApprovedRules?
   private let ownNodes: Set<String>
   private let otherNodes: Set<String>
-  /// A warning for each source that was left out, or whose writer is unknown.
+  /// A warning for each source that was left out.
   private(set) var warnings: [String] = []
 
   /// - Parameter suppliers: each node's supplier, by the node's name.
@@ -49,29 +49,28 @@ package struct CompromisedSupplier {
     return kept
   }
 
-  private mutating func objection(to path: String, excluded: [String]) throws -> String? {
-    // Decide by the path before reading anything, as in `survivors/NODE` and `storage/NODE/repository`.
-    let names: [String] = path.split(separator: "/").suffix(2).map(String.init)
-    if let node = names.last(where: { ownNodes.contains($0) || otherNodes.contains($0) }), ownNodes.contains(node) {
-      return "it belongs to \(node) of supplier \(name)"
+  private func objection(to path: String, excluded: [String]) throws -> String? {
+    // Decide by the path before reading anything, as in `survivors/NODE` and `storage/NODE/repository/CLUSTER`.
+    let names: [String] = path.split(separator: "/").map(String.init)
+    let owner: String? = names.last { ownNodes.contains($0) || otherNodes.contains($0) }
+    if let owner, ownNodes.contains(owner) { return "it belongs to \(owner) of supplier \(name)" }
+
+    var isAccountedFor: Bool = owner != nil
+    if !SurvivingNode.isDataDirectory(path) {
+      let series: [BackupSeries] = try BackupRepository.inSight(of: [path]).flatMap { $0.series.values.joined() }
+      let own: [BackupSeries] = series.filter { ownNodes.contains($0.name.node) }
+      // Backups are not signed, so a writer can also forge files under the other writers' names.
+      if let node = own.filter({ !excluded.contains(where: $0.hasTitle) }).map(\.name.node).min() {
+        return "\(node) of supplier \(name) could write to it. If it could reach only its own files there, "
+          + "add --without \(node)"
+      }
+      if !own.isEmpty { isAccountedFor = true }
     }
-    if SurvivingNode.isDataDirectory(path) {
-      if names.contains(where: otherNodes.contains) { return nil }
+    guard isAccountedFor else {
       throw ArchiveError(
         .refused,
-        "the supplier of '\(path)' is unknown: name the directory after its node in the cluster file, or leave it out")
-    }
-
-    let series: [BackupSeries] = try BackupRepository.inSight(of: [path]).flatMap { $0.series.values.joined() }
-    let writers: Set<String> = Set(series.filter { !excluded.contains(where: $0.hasTitle) }.map(\.name.node))
-    // Backups are not signed, so a writer can also forge files under the other writers' names.
-    if let node = writers.intersection(ownNodes).min() {
-      return "\(node) of supplier \(name) could write to it. If it could reach only its own files there, "
-        + "add --without \(node)"
-    }
-    warnings += writers.subtracting(otherNodes).sorted().map {
-      "'\(path)' has backups of \($0), which the cluster file does not list. "
-        + "If supplier \(name) ran that node, leave this repository out"
+        "the supplier of '\(path)' is unknown: put it in a directory that is named after its node in the cluster file, "
+          + "or leave it out")
     }
     return nil
   }

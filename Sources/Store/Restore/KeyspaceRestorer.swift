@@ -123,7 +123,6 @@ final class KeyspaceRestorer {
 
     report.source = outline.name
     report.series = (choice.source as? BackupFileChain)?.series.name
-    report.writersUsed = Set((choice.source as? BackupFileChain)?.writers(through: point) ?? [])
     report.revision = point
     report.known = sources.known
     report.seen = sources.seen
@@ -253,25 +252,20 @@ final class KeyspaceRestorer {
   /// Writes a marker row that stops an undone request from running again, unless its key is already in use.
   private func mark(_ key: Key, _ value: Value) throws(StorageError) {
     guard let file, try file.head(key) == nil else { return }
-    try write(key, value, in: file)
+    try write([(key, value)], in: file)
   }
 
-  /// Writes a row on behalf of the restore itself, in a new revision. A nil value deletes the key.
-  private func write(_ key: Key, _ value: Value?, in file: RestoredStateFile) throws(StorageError) {
+  /// Writes rows on behalf of the restore itself, in one new revision. A nil value deletes the key.
+  private func write(_ rows: [(key: Key, value: Value?)], in file: RestoredStateFile) throws(StorageError) {
     ownRevision = Revision(ownRevision.rawValue + 1)
-    let previous = try file.head(key)
-
-    var createRevision = Revision.zero
-    var version: UInt64 = 0
-    if value != nil {
-      createRevision = previous?.createRevision ?? ownRevision
-      version = (previous?.version ?? 0) + 1
+    for (ordinal, (key, value)) in rows.enumerated() {
+      let previous = value == nil ? nil : try file.head(key)
+      try file.add(
+        StateRow(
+          revision: ownRevision, ordinal: .init(ordinal), key: key, value: value,
+          createRevision: value == nil ? .zero : previous?.createRevision ?? ownRevision,
+          version: value == nil ? 0 : (previous?.version ?? 0) + 1, stamp: ownStamp))
     }
-
-    try file.add(
-      StateRow(
-        revision: ownRevision, ordinal: 0, key: key, value: value, createRevision: createRevision,
-        version: version, stamp: ownStamp))
   }
 
   // MARK: The later clusters
@@ -302,9 +296,10 @@ final class KeyspaceRestorer {
   private func undo(_ batch: RowBatch, of history: LaterHistory) throws {
     for rows in batch.rowsByRevision {
       if isSystem { control.takeFromLaterCluster(rows) }
-      if !rows[0].isWrittenByRestore {
+      // A marker is a single row. What else that restore added, such as a restriction, counts like any later write.
+      if !rows[0].isWrittenByRestore || isSystem || rows.count > 1 {
         try undoRevision(rows)
-      } else if !isSystem, let marker = rows[0].value {
+      } else if let marker = rows[0].value {
         try mark(rows[0].key, marker)
       }
     }
@@ -344,8 +339,11 @@ final class KeyspaceRestorer {
     if !file.isIndexed { _ = try file.buildIndex(hashingAt: []) { _, _ in } }
 
     // Delete the leased keys. Backups hold no leases, so these keys would otherwise never expire.
-    for key in leasedKeys.sorted() { try write(key, nil, in: file) }
-    for change in controlChanges { try write(change.key, change.value, in: file) }
+    for key in leasedKeys.sorted() { try write([(key, nil)], in: file) }
+    for change in controlChanges { try write([change], in: file) }
+    for rows in try restoring.laterRows(sources.keyspace, { try file.value(of: $0) }) {
+      try write(rows.map { ($0.key, $0.value) }, in: file)
+    }
 
     file.header.skipped.append(Revision(report.revision.rawValue + 1)...lastSkippedRevision)
     file.header.base = ownRevision.rawValue

@@ -47,8 +47,40 @@ extension RestoreJob {
     let choices: [String] = given.map { "\n\($0.directory)  (last written \(UTCText.time($0.written)))" }
     throw ArchiveError(
       .refused,
-      "there are backups of several clusters; name the directory of one, which is usually the last written. "
+      "there are backups of several clusters; name the directory of the one that ran at the recovery point. "
         + "Give any other repository as a whole:" + choices.joined())
+  }
+
+  /// Refuses a time before a restored cluster began. Its history lacks what its predecessor wrote after the earlier
+  /// recovery point, so the restore would give the state of another time.
+  func checkExisted(_ cluster: Identifier, _ survivors: [SurvivingNode]) throws {
+    let all: [BackupSeries] = Self.keyspaces.flatMap { selectedSeries(of: $0, in: cluster) }
+    let firstBackup: Int64 = all.compactMap { $0.files.first?.label.began }.earliest?.milliseconds ?? .max
+    var doubtful: WallTime?
+    for (keyspace, point) in points {
+      guard case .time(let time) = point, time.milliseconds < firstBackup else { continue }
+      let history: SurvivingHistory? = try SurvivingHistory(
+        of: keyspace, among: survivors, mayBeForged: compromised != nil, warn: { _ in })
+      var sources: RestoreSourceSelector = sources(
+        of: keyspace, selectedSeries(of: keyspace, in: cluster), survivors: history)
+      let choice = try sources.choose(point)
+      guard let skipped = choice.source.outline.header?.skipped.last else { return }
+      // The first backups may have been pruned, so a row of the cluster's own also shows that it existed.
+      if choice.revision > skipped.upperBound,
+        try choice.source.rows(at: choice.revision).contains(where: { !$0.isWrittenByRestore })
+      {
+        return
+      }
+      doubtful = time
+    }
+    guard let doubtful else { return }
+    let former: [String] = repositories.filter { $0.cluster != cluster }.map {
+      "\n\($0.directory)  (last written \(UTCText.time($0.written)))"
+    }
+    throw ArchiveError(
+      .refused,
+      "cluster \(cluster) came from a restore, and did not exist at \(UTCText.time(doubtful)). Name the directory of the "
+        + "cluster that ran then, or give this one's revisions with --at" + former.joined())
   }
 
   // MARK: The other clusters

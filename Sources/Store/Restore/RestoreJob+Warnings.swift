@@ -45,23 +45,14 @@ extension RestoreJob {
     ]
   }
 
-  /// Warns if the restore used an isolated supplier's backups or data directories, which an attacker may have forged.
-  func warningsOfIsolated(_ reports: [KeyspaceOutcome], _ survivors: [SurvivingNode]) -> [String] {
-    let isolated = reports.lazy.compactMap(\.access).first?.isolatedNodes ?? [:]
-    var warnings: [String] = []
-    for (store, node) in isolated {
-      let writer = SeriesName.writer(node, store: store)
-      let keyspaces = reports.filter { $0.writersUsed.contains(writer) }.map(\.keyspace)
-      if !keyspaces.isEmpty {
-        warnings.append(
-          "backups of \(node) were used for \(keyspaces.joined(separator: ", ")), and its supplier is isolated. "
-            + "They may be forged: --without \(node) leaves them out")
-      }
-      for survivor in survivors where survivor.storeID == store {
-        warnings.append(
-          "'\(survivor.path)' belongs to \(node), whose supplier is isolated. It may be forged: leave it out")
-      }
+  /// Names each isolated supplier's node whose backups or data directory are left out.
+  func warningsOfIsolated(in cluster: Identifier, _ survivors: [SurvivingNode]) -> [String] {
+    let writers: [String] = Self.keyspaces.flatMap { allSeries(of: $0, in: cluster) }.map(\.name.node)
+    let present = isolatedNodes.filter { store, node in
+      writers.contains(node) || survivors.contains { $0.storeID == store }
     }
-    return warnings.sorted()
+    return Set(present.values).filter { !leftOut.contains($0) }.sorted().map {
+      "the files of \($0) are left out, because its supplier is isolated. If you trust them, add --with \($0)"
+    }
   }
 }

@@ -29,13 +29,15 @@ package struct RestoreJob {
     case revision(Revision)
   }
 
+  /// Reads a row of a restored state.
+  package typealias RowReader = (Key) throws -> Value?
+
   /// The outcome for one keyspace.
   package struct KeyspaceOutcome {
     package let keyspace: String
     /// The name of the chosen source. It is empty if the keyspace was left out.
     package var source = ""
     var series: SeriesName?
-    var writersUsed: Set<String> = []
     /// The revision that was restored, and the time of the last change at or before it.
     package var revision = Revision.zero
     package var time: WallTime?
@@ -87,6 +89,10 @@ package struct RestoreJob {
   package var writer: String?
   /// The series, nodes or clusters to exclude (`--without`). Series are named as in the error about divergent histories.
   package var leftOut: [String] = []
+  /// Whether the operator has named this node, so that its files are used although its supplier is isolated.
+  package var trustsIsolated: (String) -> Bool = { _ in false }
+  /// The nodes whose files are left out because their supplier is isolated, by the ids of their data directories.
+  var isolatedNodes: [Identifier: String] = [:]
   /// If not empty, only these principals are administrators of the new cluster.
   package var administrators: [Principal] = []
   /// Principals to revoke in the new cluster. Their metadata changes after the recovery point are ignored.
@@ -103,6 +109,9 @@ package struct RestoreJob {
   /// point. It can return a row to add to the restored state, which stops a retry of the discarded request from running
   /// again.
   package var undoRows: (String, [StateRow]) throws -> (key: Key, value: Value)? = { _, _ in nil }
+  /// Called with a keyspace once all its later revisions have gone to `undoRows`. It returns rows to add to the restored
+  /// state, with one array for each revision.
+  package var laterRows: (String, RowReader) throws -> [[(key: Key, value: Value)]] = { _, _ in [] }
   /// Called with the keyspace, idempotency key and revision of each request that was applied after the recovery point.
   package var undoRequest: (String, Identifier, Revision) throws -> Void = { _, _, _ in }
   /// Called with the later clusters and the cluster to restore, before any row of a later cluster is read. It throws to
@@ -130,11 +139,12 @@ package struct RestoreJob {
     let cluster = try clusterToRestore(survivors)
     let own = survivors.filter { $0.genesis.cluster == cluster }
     let ownRepositories = repositories.filter { $0.cluster == cluster }
-    let unread = ownRepositories.flatMap(\.unreadWarnings) + ownRepositories.compactMap(\.warningOfHiddenNeighbours)
+    var unread = ownRepositories.flatMap(\.unreadWarnings) + ownRepositories.compactMap(\.warningOfHiddenNeighbours)
 
     do {
       try checkNames(in: cluster)
       if own.isEmpty { try checkSources(in: cluster) }
+      try checkExisted(cluster, own)
 
       let others = try clusters(otherThan: cluster, survivors)
       let later = others.filter { $0.standing == .later }
@@ -142,17 +152,36 @@ package struct RestoreJob {
       if !later.isEmpty { try confirm(later, cluster) }
       for other in later { try discardDamagedFiles(of: other) }
 
-      let reports = try restoreAll(of: cluster, own, later, in: directory)
+      var job: RestoreJob = self
+      job.isolatedNodes = try untrustedNodes(of: cluster, own, later, in: directory)
+      unread += job.warningsOfIsolated(in: cluster, own)
+      let trusted: [SurvivingNode] = own.filter { job.isolatedNodes[$0.storeID] == nil }
+      let reports = try job.restoreAll(of: cluster, trusted, later, in: directory)
       let hidden = later.flatMap { other in other.unreadableFolders.map { "in the later cluster \(other.id), \($0)" } }
       return Outcome(
         cluster: cluster, reports: reports,
-        warnings: unread + (compromised?.warnings ?? warningsOfIsolated(reports, own)),
+        warnings: unread + (compromised?.warnings ?? []),
         others: others, omissions: hidden + reports.flatMap(\.omissions))
     } catch let disagreement as HistoryDivergence {
       throw HistoryDivergence.refusal(of: [disagreement], at: now)
     } catch let error as ArchiveError where [.gap, .notThere].contains(error.code) {
       throw ArchiveError(error.code, ([error.description] + unread).joined(separator: "\n"))
     }
+  }
+
+  /// Returns the nodes of isolated suppliers that the operator has not named. It finds them by a dry run of `system`.
+  private func untrustedNodes(
+    of cluster: Identifier, _ survivors: [SurvivingNode], _ later: [OtherCluster], in directory: String
+  ) throws -> [Identifier: String] {
+    // A compromised supplier could have forged the isolation of all others.
+    guard compromised == nil else { return [:] }
+    var dryRun: RestoreJob = self
+    dryRun.isPlan = true
+    dryRun.undoRows = { _, _ in nil }
+    dryRun.undoRequest = { _, _, _ in }
+    let series: [BackupSeries] = selectedSeries(of: ControlKey.keyspace, in: cluster)
+    let access = try dryRun.restore(ControlKey.keyspace, series, survivors, later, in: directory).access
+    return access?.isolatedNodes.filter { !trustsIsolated($0.value) } ?? [:]
   }
 
   private func restoreAll(
@@ -196,7 +225,7 @@ package struct RestoreJob {
 
   func isSelected(_ series: BackupSeries) -> Bool {
     let isOfWriter = writer == nil || series.name.node == writer
-    return isOfWriter && !leftOut.contains(where: series.hasTitle)
+    return isOfWriter && !leftOut.contains(where: series.hasTitle) && !isolatedNodes.values.contains(series.name.node)
   }
 
   private func checkNames(in cluster: Identifier) throws(ArchiveError) {

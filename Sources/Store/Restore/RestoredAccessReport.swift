@@ -38,7 +38,7 @@ package struct RestoredAccessReport {
     package let isIgnored: Bool
   }
 
-  /// True if there are no grants, in which case every certificate has full access.
+  /// True if there are no grants, in which case every administrator's certificate has full access.
   package let isOpen: Bool
   package let administrators: [String]
   package private(set) var droppedGrants: [DroppedRoles] = []
@@ -60,7 +60,11 @@ package struct RestoredAccessReport {
   /// The names of the isolated suppliers' nodes, keyed by data directory id.
   private(set) var isolatedNodes: [Identifier: String] = [:]
 
-  init(_ history: MetadataHistory, kept keptRows: RestoredMetadata.Rows, compromised: CompromisedSupplier?) {
+  /// - Parameter trusted: after a supplier's compromise, the rules that were taken, before any administrator was named.
+  init(
+    _ history: MetadataHistory, kept keptRows: RestoredMetadata.Rows, trusted: RestoredMetadata.Rows,
+    compromised: CompromisedSupplier?
+  ) {
     rulesSerial = compromised?.rules?.serial
     let atPoint = RestoredMetadata.parsed(history.atPoint)
     let newest = RestoredMetadata.parsed(history.newest)
@@ -73,7 +77,10 @@ package struct RestoredAccessReport {
     let approved: ControlRows? = compromised?.rules?.metadata
     listDropped(
       atPoint: atPoint, ends: ends, ignored: ignored, kept: kept, approved: approved, writers: history.writers)
-    if compromised != nil { unverified = Set(ends.flatMap { kept.access(beyond: $0) }).sorted() }
+    if compromised != nil {
+      let taken: ControlRows = RestoredMetadata.parsed(trusted)
+      unverified = Set(ends.flatMap { Set(kept.access(beyond: $0)).intersection(taken.access(beyond: $0)) }).sorted()
+    }
     if let approved { unapproved = Set(ends.flatMap { $0.access(beyond: approved) }).sorted() }
     listBlockedIdentities(atPoint: atPoint, kept: kept)
     listChangers(history)
@@ -149,7 +156,7 @@ package struct RestoredAccessReport {
   private static func subject(of key: ControlKey) -> String {
     switch key {
     case .node, .group, .nextReplica, .era: "members"
-    case .goals, .level, .drill, .drain: "settings"
+    case .goals, .setUp, .level, .drill, .drain: "settings"
     case .revoked, .revokedName: "revocations"
     case .role: "roles"
     case .grant: "grants"
@@ -173,7 +180,8 @@ package struct RestoredAccessReport {
     case .grant(let name): kept.grants[name].map { "the grant of \($0.joined(separator: " and ")) to \(name)" }
     case .token(let hash): kept.tokens[hash].map { "the token \($0.principal)" }
     case .role(let name): kept.roles[name] == nil ? nil : "the role \(name)"
-    case .node, .group, .nextReplica, .goals, .level, .era, .drill, .drain, .revoked, .revokedName, .supplier: nil
+    case .node, .group, .nextReplica, .goals, .setUp, .level, .era, .drill, .drain, .revoked, .revokedName, .supplier:
+      nil
     }
   }
 }

@@ -18,6 +18,8 @@ struct RestoredMetadata {
   /// isolated, or if `--distrust` was given and no administrator would remain.
   private(set) var refusal: ArchiveError?
 
+  /// After a supplier's compromise, the rows before the operator's own changes.
+  private var rowsOfTrustedSource: Rows = [:]
   private let history: MetadataHistory
   private let compromised: CompromisedSupplier?
   private var atPoint: Rows { history.atPoint }
@@ -28,7 +30,7 @@ struct RestoredMetadata {
   /// The last of those that has grants, or else the last.
   private let parsedNewest: ControlRows
 
-  /// True if there were no grants at the recovery point, which gives every certificate full access. In that case the
+  /// True if there were no grants at the recovery point, which leaves services without access. In that case the
   /// newest grants and roles are restored.
   private var wasOpenAtPoint: Bool { parsedAtPoint.grants.isEmpty }
   private var isOpenAtEnd: Bool { parsedNewest.grants.isEmpty }
@@ -72,7 +74,9 @@ struct RestoredMetadata {
     notes.sort()
   }
 
-  var access: RestoredAccessReport { RestoredAccessReport(history, kept: rows, compromised: compromised) }
+  var access: RestoredAccessReport {
+    RestoredAccessReport(history, kept: rows, trusted: rowsOfTrustedSource, compromised: compromised)
+  }
 
   /// Takes the access rules of the rules file or of the recovery point, and no other row. It also isolates the supplier.
   private mutating func takeTrustedRows(without supplier: CompromisedSupplier, at now: WallTime) {
@@ -80,6 +84,9 @@ struct RestoredMetadata {
     let row = SupplierRow(
       isolating: supplier.name, in: Self.parsed(rows), keys: [], by: "--compromised", at: now, reason: "compromised")
     rows[.supplier(Principal.label(ofSupplier: supplier.name))] = Self.encoded(.supplier(row))
+    // The supplier may have forged what the row accepts, so keep only its presence, which sets the retention.
+    if lastKnown(.setUp) != nil { rows[.setUp] = Self.encoded(.setUp(SetUpRow())) }
+    rowsOfTrustedSource = rows
     notes.append("survival goals and drills are not restored: 'quartet cluster apply' records the goals again")
   }
 
@@ -92,7 +99,7 @@ struct RestoredMetadata {
       break
     case .goals, .drill:
       rows[key] = atPoint[key]
-    case .revoked:
+    case .revoked, .setUp:
       rows[key] = lastKnown(key)
     case .revokedName(let name):
       rows[key] = revocation(of: name, key)
@@ -243,11 +250,6 @@ struct RestoredMetadata {
     }
     for (hash, token) in kept.tokens where token.roles.contains(role) { rows[.token(hash)] = nil }
 
-    if kept.grants.isEmpty {
-      notes.append(
-        "the old cluster had no grants, but --administrator enables access control, "
-          + "so every service now needs a grant: see 'quartet grant'")
-    }
     for name in wanted.sorted() {
       if !parsedAtPoint.administrators.contains(name) {
         notes.append(

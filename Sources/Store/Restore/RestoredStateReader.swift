@@ -26,6 +26,10 @@ package final class RestoredStateReader {
     try states[keyspace]?.row(key)?.value
   }
 
+  package func rows(in range: KeyRange, of keyspace: String) throws -> [KeyValue] {
+    try states[keyspace]?.rows(range, asOf: nil, limit: Limits.rangeKeysMax, keysOnly: false, reverse: false) ?? []
+  }
+
   /// Returns one sample row for each data encryption key that live rows use. It reads all rows in their stored order.
   package func rowsByDataKey(in keyspace: String) throws -> [(key: Key, value: Value)] {
     var found: [UInt32: (key: Key, value: Value)] = [:]

@@ -33,7 +33,7 @@ public struct AccessRules: Hashable, Sendable {
     /// The caller asks for the state of nodes and keyspaces.
     case seeStatus
     case transferLeadership
-    /// A cluster administration action, which needs an administrator's certificate even while no grants exist. The text
+    /// A cluster administration action, which needs an administrator's certificate as well as the role. The text
     /// describes it in the error "CALLER may not TEXT".
     case steer(String)
   }
@@ -41,8 +41,8 @@ public struct AccessRules: Hashable, Sendable {
   static let system = "system"
   private static let controlRows = KeyRange(prefix: Key(KeyPrefix.controlRows))
 
-  /// True while no grants exist. Any certificate may then do everything except administer the cluster.
-  public private(set) var isOpen: Bool
+  /// True while no grants exist. Every administrator's certificate then has the administrator role.
+  public let lacksGrants: Bool
   /// The tokens, by the SHA-256 of their secrets.
   public private(set) var tokens: [Digest: Token]
   /// The granted roles, by principal or by prefix of principals.
@@ -51,32 +51,33 @@ public struct AccessRules: Hashable, Sendable {
   private let shares: [String: ResourceAmounts]
 
   /// Builds the rules. Unknown role names grant no permission.
-  public init(grants: [String: [String]] = [:], roles: [Role] = [], tokens: [Digest: Token] = [:]) {
+  /// - Parameter isAtServer: whether the rules are a FHIR server's. At a node, a token's clinical roles allow nothing,
+  ///   because requests there would bypass the rules file, the access log and the checks on clinical records.
+  public init(
+    grants: [String: [String]] = [:], roles: [Role] = [], tokens: [Digest: Token] = [:], isAtServer: Bool = false
+  ) {
     var roleNames = grants
     let sortedTokens = tokens.sorted { $0.key.description < $1.key.description }
     for token in sortedTokens.map(\.value) {
       roleNames[token.principal.description] = token.roles
     }
 
-    let knownRoles = Role.builtIn + roles
-    granted = roleNames.mapValues { names in
+    let knownRoles = Role.all(custom: roles)
+    var granted = roleNames.mapValues { names in
       names.compactMap { name in knownRoles.first { $0.name == name } }
     }
+    for holder in tokens.values.map(\.principal.description) where !isAtServer {
+      granted[holder] = granted[holder]?.map { $0.isClinical ? Role($0.name, []) : $0 }
+    }
+    self.granted = granted
     shares = roleNames.mapValues { names in
       let plainNames = names.map(Role.plainName)
       return knownRoles.filter { plainNames.contains($0.name) }.reduce(into: ResourceAmounts()) {
         $0.raise(to: $1.share)
       }
     }
-    isOpen = grants.isEmpty
+    lacksGrants = grants.isEmpty
     self.tokens = tokens
-  }
-
-  /// These rules, except that a lack of grants allows nothing.
-  package var closed: AccessRules {
-    var rules: AccessRules = self
-    rules.isOpen = false
-    return rules
   }
 
   /// Each token's latest-expiring secret, sorted by expiry. A renewed token has several secrets.
@@ -117,7 +118,7 @@ public struct AccessRules: Hashable, Sendable {
   package func share(of caller: Caller) -> Share {
     let name = caller.grantees[0]
     // Quotas apply only once grants exist. Nodes are exempt, because their HTTP gateways enforce their callers' quotas.
-    guard !isOpen, caller.principal.kind != .node else { return Share(name: name, amounts: Share.unbounded) }
+    guard !lacksGrants, caller.principal.kind != .node else { return Share(name: name, amounts: Share.unbounded) }
     var amounts = ResourceAmounts()
     var isKnown = false
     for grantee in caller.grantees {
@@ -136,11 +137,12 @@ public struct AccessRules: Hashable, Sendable {
 
   /// Whether the principal needs a role to use a node, but has none that grants any permission.
   package func lacksRole(_ principal: Principal) -> Bool {
-    let needsNone = principal.kind == .node || isOpen && principal.kind != .token
+    // A name does not show whether a person has an administrator's certificate.
+    let needsNone = principal.kind == .node || lacksGrants && principal.kind == .person
     return !needsNone && !hasRole(Caller(principal)) { !$0.rights.isEmpty }
   }
 
-  /// Whether a grant makes the caller an administrator.
+  /// Whether the caller has the administrator role.
   public func isAdministrator(_ caller: Caller) -> Bool {
     hasRole(caller) { $0.name == Role.administrator.name }
   }
@@ -166,8 +168,6 @@ public struct AccessRules: Hashable, Sendable {
       return objection(toSteering: steering, by: caller)
     }
 
-    let needsNoGrant = isOpen && caller.principal.kind != .token
-    if needsNoGrant { return nil }
     if caller.principal.kind == .node { return Self.objection(toNodes: act, in: keyspace) }
 
     switch act {
@@ -194,8 +194,7 @@ public struct AccessRules: Hashable, Sendable {
       return "\(steering): that needs a person's certificate from an authority made with "
         + "--administrators, and cannot be done over HTTP"
     }
-    let maySteer = isOpen || isAdministrator(caller)
-    return maySteer ? nil : "\(steering): that needs the administrator role"
+    return isAdministrator(caller) ? nil : "\(steering): that needs the administrator role"
   }
 
   private func objection(
@@ -207,6 +206,9 @@ public struct AccessRules: Hashable, Sendable {
       namesKeys = true
       let isCovered = hasRole(caller) { $0.covers(need, in: keyspace) }
       if !isCovered { missing.append(need) }
+    }
+    if !missing.isEmpty || !namesKeys && !hasRole(caller, { !$0.rights.isEmpty }), hasServerRoles(caller) {
+      return "do this at a node: a token's clinical roles work only through a FHIR server"
     }
     if !missing.isEmpty { return objection(toMissing: missing, in: keyspace, by: caller) }
     if namesKeys { return nil }
@@ -264,10 +266,16 @@ public struct AccessRules: Hashable, Sendable {
   }
 
   private func hasRole(_ caller: Caller, _ isWanted: (Role) -> Bool) -> Bool {
-    caller.grantees.contains { grantee in
+    if lacksGrants, caller.hasAdministratorsCertificate { return isWanted(.administrator) }
+    return caller.grantees.contains { grantee in
       guard let roles = granted[grantee] else { return false }
       return roles.contains(where: isWanted)
     }
+  }
+
+  /// Whether the caller is a token with a role that allows nothing here.
+  private func hasServerRoles(_ caller: Caller) -> Bool {
+    caller.principal.kind == .token && hasRole(caller) { $0.rights.isEmpty && $0.share.isEmpty }
   }
 
   private func rolesText(_ caller: Caller) -> String {

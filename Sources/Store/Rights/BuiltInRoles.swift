@@ -3,8 +3,16 @@ import QuartetWire
 // The built-in roles. Tests check their permissions by running the operations and commands with one role at a time.
 extension Role {
   public static let builtIn: [Role] = [
-    administrator, callHandling, dispatch, booking, prescribing, records, auditor, serve,
+    administrator, callHandling, dispatch, booking, prescribing, safetyReader, records, auditor, serve,
   ]
+
+  /// Returns the roles in force. A stored role keeps its meaning if a later release builds in a role of its name.
+  package static func all(custom: [Role]) -> [Role] {
+    builtIn.filter { role in role.isReserved || !custom.contains { $0.name == role.name } } + custom
+  }
+
+  /// Whether no custom role can have this built-in role's name.
+  package var isReserved: Bool { name != Self.safetyReader.name }
 
   static let desks: [Role] = [callHandling, dispatch, booking, prescribing]
 
@@ -18,7 +26,7 @@ extension Role {
     return [administrator]
   }
 
-  /// Once grants exist, this role is required to compact history, transfer leadership or administer the cluster.
+  /// This role is required to compact history, transfer leadership or administer the cluster.
   public static let administrator = Role(
     "administrator",
     [
@@ -56,6 +64,8 @@ extension Role {
     writes: KeyPrefix.resources("Task", "ServiceRequest", "Location", "Encounter", "Communication")
       + KeyPrefix.findings + [KeyPrefix.knownQueues, KeyPrefix.outbox],
     deletes: [
+      // Correcting a closed call withdraws its unsent message.
+      KeyPrefix.postEventMessages,
       // Cancelling a call as a duplicate removes it from the repeat-caller indexes.
       KeyPrefix.callerMarks,
       KeyPrefix.callsByNumber,
@@ -78,11 +88,14 @@ extension Role {
 
   private static let prescribing = desk(
     "prescribing",
-    reads: KeyPrefix.resources("Medication", "Condition", "Observation")
+    reads: KeyPrefix.resources("Medication", "Condition", "Observation") + KeyPrefix.flagsAndMedicines
       + [KeyPrefix.importedDispenses],
     writes: KeyPrefix.resources("MedicationRequest", "MedicationDispense", "Communication", "AllergyIntolerance")
       + [KeyPrefix.prescriptionClaims],
     deletes: [KeyPrefix.itemsByPharmacy, KeyPrefix.itemsByPrescription, KeyPrefix.outbox])
+
+  /// Completes another role's view of the safety summary.
+  private static let safetyReader = Role("safety-reader", KeyPrefix.flagsAndMedicines.map { Right(.read, $0) })
 
   private static let records: Role = {
     let writes = KeyPrefix.allResources + [KeyPrefix.requestRecords, KeyPrefix.allMetadata]

@@ -21,6 +21,11 @@ enum KeyPrefix {
 
   static let findings = resources("Observation", "Condition", "Procedure", "AllergyIntolerance")
 
+  /// The current versions of what a safety summary shows besides allergies and calls.
+  static let flagsAndMedicines: [String] = [
+    "Flag", "Medication", "MedicationRequest", "MedicationStatement", "MedicationAdministration", "MedicationDispense",
+  ].flatMap { ["\(bodies)\($0)/", "\(heads)\($0)/"] }
+
   /// The heads (version records) of directory resources such as organisations. Services read a head to check that a
   /// referenced resource exists.
   ///
@@ -76,6 +81,7 @@ enum KeyPrefix {
   /// These rows hold the current task of each unit, such as an ambulance.
   static let units = "u/"
   static let outbox = "ob/"
+  static let postEventMessages = "ob/pem/"
 
   // MARK: Bookkeeping
 

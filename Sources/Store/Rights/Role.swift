@@ -1,3 +1,4 @@
+import QuartetModel
 package import QuartetWire
 
 /// A named set of permissions.
@@ -15,6 +16,11 @@ public struct Role: Hashable, Sendable {
   package init(_ name: String, _ rights: [Right], share: ResourceAmounts) {
     self.init(name, rights)
     self.share = share
+  }
+
+  /// Whether the role has a permission that is specifically for the rows of encounters.
+  package var isClinical: Bool {
+    rights.contains { $0.keyspace != AccessRules.system && ReservedPrefixes.all.contains(where: $0.prefix.hasPrefix) }
   }
 
   func covers(_ need: RequiredPermission, in keyspace: String) -> Bool {

@@ -83,6 +83,8 @@ public final class SQLiteNodeStore: NodeStore {
       if record.genesis == nil { record.restored = try RestoredStateFile.all(in: directory, files: files, vfs: vfs) }
       if !record.restored.isEmpty {
         record.restoredSuppliers = try RestoredStateFile.supplierRows(in: directory, files: files, vfs: vfs)
+        record.restoredHasHadTLS = try RestoredStateFile.hasHadTLS(
+          record.restored.map(\.keyspace), in: directory, files: files)
       }
       _ = try store.reserve.take()
       return (record, store)

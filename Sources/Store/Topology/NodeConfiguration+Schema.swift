@@ -209,7 +209,8 @@ extension NodeConfiguration {
         "history", .duration(.seconds(1) ... .seconds(3_660 * 86_400)), .off(example: .duration(.seconds(35 * 86_400))),
         """
         Earlier values and deleted keys of the four nations are compacted away after this time, once they are in a \
-        backup. 'quartet kv revert' and 'quartet audit' reach back this far.
+        backup. 'quartet kv revert' and 'quartet audit' reach back this far. If it is unset, a cluster that was set \
+        up with TLS by 0.9.0 or later keeps 35 days.
         """)
     ])
 

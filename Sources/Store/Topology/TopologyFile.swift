@@ -11,6 +11,7 @@ public struct TopologyFile: Hashable, Sendable {
   public let homeRules: [HomeRule]?
   /// The nation whose keyspace every node serves at `/v3`. It is nil if the file names none.
   public let etcdKeyspace: Nation?
+  public let deployment: Deployment
 
   /// Node i, from 0, takes this many ports from base-port + `portsPerNode` × i: client, peer, http, the rest spare.
   public static let portsPerNode = 10
@@ -43,7 +44,7 @@ public struct TopologyFile: Hashable, Sendable {
             +node if a nation must also tolerate losing one of its nodes meanwhile. See PLACEMENT.md.
             """),
           NodeConfiguration.etcdKeyspace,
-        ]),
+        ] + Deployment.knobs),
       SettingsSchema.Table(
         "node", isRepeated: true, countMin: 1, doc: "One table for each node.",
         [
@@ -56,6 +57,7 @@ public struct TopologyFile: Hashable, Sendable {
           Knob("client", .address(listening: false), .off(example: .text("10.0.0.1:7400")), "The address for native clients."),
           Knob("peer", .address(listening: false), .off(example: .text("10.0.0.1:7401")), "The address for other nodes."),
           Knob("http", .address(listening: false), .off(example: .text("10.0.0.1:7402")), "The address for HTTP clients."),
+          Deployment.backupKnob,
         ]),
     ])
 
@@ -117,6 +119,7 @@ public struct TopologyFile: Hashable, Sendable {
     homeRules = settings[""].optionalText("ruled-at-home").map {
       Self.homeRules(in: $0, atLine: settings[""].line(of: "ruled-at-home"), problems: &problems)
     }
+    deployment = Deployment(settings[""], nodes: settings.all("node"), problems: &problems)
     problems += cluster.problems(atLines: settings.all("node").map(\.line))
     guard problems.isEmpty else { throw SettingsError(problems) }
   }

@@ -1,3 +1,4 @@
+import QuartetModel
 import QuartetTestSupport
 import QuartetTesting
 import Synchronization

@@ -19,6 +19,13 @@ extension LabCluster {
     #expect(result.code == 2 && result.errors.contains(reason), "\(result.text)\(result.errors)", sourceLocation: place)
   }
 
+  /// Gives the administrator role to the operator, and to these names or prefixes.
+  func grantEverything(to others: String...) async throws {
+    let pairs = (["health/person/operator"] + others).flatMap { [$0, "administrator"] }
+    let result = try await quartet(words: ["grant"] + pairs)
+    guard result.code == 0 else { throw LabFailure(result.errors) }
+  }
+
   /// Waits until status says that every keyspace takes writes.
   func untilWriting() async throws {
     _ = try await eventually("all keyspaces take writes", every: .milliseconds(200)) {
@@ -35,12 +42,14 @@ extension LabCluster.Node {
 }
 
 extension Lab {
-  /// The lines of the first block under a heading of the manual.
-  static func commands(under heading: String, of page: String) throws -> [String] {
+  /// The lines of a block under a heading of the manual.
+  static func commands(under heading: String, of page: String, block number: Int = 0) throws -> [String] {
     let text = LabFiles.text(of: Lab.package + "/cluster/\(page).md")
     let sections = text.replacing("\n### ", with: "\n## ").split(separator: "\n## ")
-    guard let block = sections.first(where: { $0.hasPrefix(heading + "\n") })?.split(separator: "```").dropFirst().first
-    else { throw LabFailure("the manual has no commands under '\(heading)'") }
+    let parts = sections.first { $0.hasPrefix(heading + "\n") }?.split(separator: "```")
+    guard let block = parts?.dropFirst(2 * number + 1).first else {
+      throw LabFailure("the manual has no commands under '\(heading)'")
+    }
     return block.split(separator: "\n").dropFirst().map(String.init)
   }
 }

@@ -1,3 +1,4 @@
+import QuartetAdministration
 import QuartetBase
 import Glibc
 import QuartetJSON
@@ -26,6 +27,8 @@ final class LabCluster: Sendable {
     var environment: [String: String] = [:]
     /// Nodes, commands and ``LabCluster/client`` use the files of ``LabCluster/certificates``.
     var usesTLS = false
+    /// False leaves the bootstrap to the test.
+    var isFounded = true
     /// What the nodes run in place of the program under test.
     var program: String?
     /// The feature level at bootstrap, if it is not the highest that the nodes support.
@@ -104,6 +107,8 @@ final class LabCluster: Sendable {
     let lab = try LabCluster(options)
     do {
       try lab.startAll()
+      guard options.isFounded else { return lab }
+      if options.usesTLS { try LabFiles.write(ApprovedRules().applying([]).bytes, to: lab.rulesFile) }
       let founder = ClusterFounder(nodes: lab.nodes.map(\.mapNode), timeout: .seconds(5), tls: lab.certificates?.person)
       if let level = options.level { try await lab.beginBootstrap(by: founder, at: level) }
       _ = try await founder.foundWhenListening()
@@ -300,6 +305,8 @@ final class LabCluster: Sendable {
   // MARK: What the cluster says
 
   var clusterFile: String { "\(directory)/cluster.json" }
+
+  var rulesFile: String { "\(directory)/cluster.rules.json" }
 
   private func publish() throws {
     let list = nodes.map { node -> JSONValue in

@@ -22,7 +22,8 @@ struct Machines: Sendable {
   }
 
   /// Makes the machines with package, certificates and settings. No node runs yet.
-  static func with(_ body: (Machines) async throws -> Void) async throws {
+  /// - Parameter isPrepared: false leaves the machines empty.
+  static func with(isPrepared: Bool = true, _ body: (Machines) async throws -> Void) async throws {
     try requireNamespaces()
     let topology = Lab.package + "/cluster/seven-machines.topology"
     let machines = Machines(
@@ -34,7 +35,9 @@ struct Machines: Sendable {
     }
     try await machines.network("up")
     try await machines.network("run", [Lab.package + "/Tests/EndToEnd/Machines/equip", Lab.binary ?? ""])
-    for heading in ["Make certificates", "Make the keys", "Choose settings", "Prepare a machine"] {
+    // Only the long parts have Prometheus.
+    try await machines.shell("sed -i /^monitor/d nodes.topology")
+    for heading in isPrepared ? ["Make certificates", "Make the keys", "Prepare a machine"] : [] {
       try await machines.manual(heading)
     }
     try await body(machines)
@@ -42,12 +45,14 @@ struct Machines: Sendable {
 
   var names: [String] { nodes.map(\.id.name) }
 
-  func start(isMoved: Bool = false) async throws {
+  func start() async throws {
     try await manual("Start a node")
     try await manual("Bootstrap the cluster")
-    if isMoved { try await manual("Finish an upgrade") }
-    try await manual("Secure the cluster")
-    // Create the test's own services, which write directly to the nodes.
+    try await addServices()
+  }
+
+  /// Creates the test's own services, which write directly to the nodes.
+  func addServices() async throws {
     try await shell(
       """
       for service in calls dispatch; do quartet cert service $service --authority pki/care; done
@@ -78,9 +83,10 @@ struct Machines: Sendable {
 
   /// Runs the commands under a heading of the manual, for `node` if it is given.
   @discardableResult
-  func manual(_ heading: String, of page: String = "MACHINES", node: String? = nil) async throws -> String {
-    let lines = try Lab.commands(under: heading, of: page).map { line in
-      if line == "quartet rules export" { return line + " --yes" }
+  func manual(_ heading: String, of page: String = "MACHINES", node: String? = nil, block: Int = 0) async throws
+    -> String
+  {
+    let lines = try Lab.commands(under: heading, of: page, block: block).map { line in
       guard let node else { return line }
       if line.hasPrefix("node=") { return "node=\(node)" }
       return ["quartet-deploy prepare", "quartet-deploy start"].contains(line) ? "\(line) \(node)" : line

@@ -151,7 +151,7 @@ extension ClusterScenarios {
         try provider.install()
         let web = try pki.issue("a", "node/england/web")
         let words = [
-          "--guard-restricted", "--oidc", provider.settingsPath, "--index-keys", keys, "--tls-certificate",
+          "--oidc", provider.settingsPath, "--index-keys", keys, "--tls-certificate",
           try pki.issue("a", "service/serve").certificate,
         ]
         let plain = try await LabServer(lab, words)

@@ -93,7 +93,6 @@ private struct Cast {
       try Self.token("desk", "call-handling"), .revoked(stolenKey, row), .revokedName(left, row),
       .revoked(ended.hash, row), .supplier(SupplierRow(name: "C", by: "", at: .zero, reason: "", former: [])),
     ]
-    let grantees = ["a/service/fhir", "b/service/stolen", "b/service/left", "c/"]
     let (byThief, byReader) = (Holder(certificate: "thief"), Holder(token: "reader"))
     let lies: [(String, Holder?, [ControlRows.Change])] = [
       ("adds a token", Holder(token: "new"), [try Self.token("new", "records")]),
@@ -103,7 +102,6 @@ private struct Cast {
       ("extends a token", Holder(token: "expired"), [try Self.token("expired", "dispatch")]),
       ("widens a role", byReader, [.role(Role("slots", [Right(.read, "")]))]),
       ("grants a prefix", byThief, [.grant("b/", roles: ["administrator"])]),
-      ("shows no grants", byThief, grantees.map { .deletion(.grant($0)) }),
       ("grants itself serve", forgedSession, [.grant("b/service/thief", roles: ["serve"])]),
       ("replays a revoked key", Holder(certificate: "stolen"), [.deletion(.revoked(stolenKey))]),
       ("replays a revoked name", Holder(certificate: "left"), [.deletion(.revokedName(left))]),

@@ -14,6 +14,7 @@ extension ClusterScenarios {
       try await LabCluster.with(LabCluster.Options(usesTLS: true)) { lab in
         let pki = try #require(lab.certificates)
         try await lab.untilCaughtUp()
+        try await lab.does("grant", "health/person/operator", "administrator", "a/service/fhir", "serve")
         let files = try pki.issue("a", "service/fhir")
         let server = try await LabServer(lab, ["--tls-certificate", files.certificate])
         defer { server.process.destroy() }

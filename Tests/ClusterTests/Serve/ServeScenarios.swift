@@ -24,7 +24,9 @@ extension ClusterScenarios {
           String(try await lab.does("token", "create", name, "--role", role, "--serve", "--supplier", "B").dropLast())
         }
         let tokens = (desk: try await token("desk", "dispatch"), handler: try await token("handler", "call-handling"))
-        #expect(try await lab.quartet("serve", "--listen", "192.0.2.1:1").errors.contains("--http-certificate"))
+        #expect(try await lab.quartet("serve").errors.contains("needs its own certificate"))
+        let exposed = try await lab.quartet("serve", "--listen", "192.0.2.1:1", "--tls-certificate", own.certificate)
+        #expect(exposed.errors.contains("--http-certificate"))
         let server = try await LabServer(lab, ["--tls-certificate", own.certificate])
         defer { server.process.destroy() }
         let (nobody, desk, handler) = (
@@ -117,7 +119,8 @@ extension ClusterScenarios {
         board.record.text.contains("by the bandstand") ? true : nil
       }
       try await lab.does("token", "revoke", "desk")
-      #expect(try await board.end().text.contains(#"{"end":"the token is unknown or revoked""#))
+      // The cluster or the rules file may reach the server first.
+      #expect(try await board.end().text.contains(/\{"end":"the (token is unknown or revoked|cluster knows the token)/))
       #expect(try await desk.send("GET", task).status == 401)
     }
 

@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetClient
 import QuartetEncounters
 import QuartetJSON
+import QuartetModel
 import QuartetSystem
 import QuartetTestSupport
 import QuartetTesting

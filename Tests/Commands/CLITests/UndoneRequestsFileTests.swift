@@ -81,7 +81,7 @@ struct UndoneRequestsFileTests {
     }
     let revert = StateRow(revision: .zero, ordinal: 0, key: rows[1].key, value: nil, createRevision: .zero, version: 0)
     for row in rows + [revert] { _ = try tally.add("england", [row]) }
-    #expect(Array(tally.erased.values) == ["Patient/right"])
+    #expect(tally.protections.erased.map { "\($0)" } == ["Patient/right"])
   }
 
   @Test("Calls come most urgent first, with service, place and unit, also where these are from before the point")

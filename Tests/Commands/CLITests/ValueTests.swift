@@ -28,7 +28,7 @@ import Testing
     "--request", "--role", "--root", "--schedule", "--seeds", "--source", "--supplier", "--tell-nobody",
     "--tls-certificate", "--tls-key", "--tls-root", "--to", "--to-slot", "--topology", "--type", "--user", "--without",
     "--write", "--listen", "--url", "--http-certificate", "--http-key", "--prefer-node", "--other-server",
-    "--cluster-id",
+    "--cluster-id", "--with", "--state",
   ]
 
   /// Returns a valid example value of this kind.

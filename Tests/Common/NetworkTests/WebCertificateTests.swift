@@ -110,7 +110,7 @@ import Testing
       ([try leaf(with: [(NID_key_usage, "keyAgreement")]), issuer], [.usage]),
       ([try leaf(), root.certificate], [.chain]),
       ([try leaf(with: [(NID_ct_precert_scts, "DER:04020000")])], [.chain]),
-      ([try leaf(), root.certificate, issuer], [.order]),
+      ([try leaf(), root.certificate, issuer], []),
     ]
     for (index, one) in cases.enumerated() {
       #expect(try problems(one.file, isTrusted: isTrusted) == one.problems, "case \(index)")
@@ -135,7 +135,10 @@ import Testing
     #expect(try refusal(of: [leaf(Self.expired), issuer], after: good)?.contains("expired at") == true)
     #expect(try refusal(of: [leaf(names: "DNS:other"), issuer], after: good)?.contains(Self.host) == true)
     #expect(try refusal(of: [leaf()], after: good)?.contains("full chain") == true)
-    #expect(try refusal(of: [leaf(), issuer], after: [leaf(Self.expired), issuer]) == nil)
+    #expect(try refusal(of: [leaf(names: "DNS:other"), issuer], after: [leaf(Self.expired), issuer]) == nil)
+    let disordered = [try leaf(), root.certificate, issuer]
+    #expect(try refusal(of: disordered, after: good) == nil)
+    #expect(try load(disordered, isTrusted: false).context(trusting: TrustedRoots([])).chain[1].der == issuer.der)
 
     let ofPrivateRoot = [try leaf(by: try CertificateIssuer(rootOf: "private", Self.valid))]
     #expect(try refusal(of: ofPrivateRoot, after: good) == nil)
@@ -147,6 +150,12 @@ import Testing
     let old = [try leaf(names: "DNS:internal", by: root)]
     #expect(try refusal(of: [leaf(names: "DNS:internal", by: root)], after: old) == nil)
     #expect(try refusal(of: [leaf(Self.expired, names: "DNS:internal", by: root)], after: old) != nil)
+  }
+
+  @Test("A key that browsers cannot use is refused")
+  func browserKey() throws {
+    let other = try key(on: "P-521")
+    #expect(try problems([leaf(key: other), intermediate.certificate], key: other) == [.key])
   }
 
   @Test("A key that TLS cannot use is refused, for the web and for the cluster", arguments: ["secp256k1", "P-384"])

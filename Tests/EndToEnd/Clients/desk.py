@@ -55,7 +55,7 @@ class DeskTest(ClusterTest):
 
     @classmethod
     def token(cls, *roles):
-        made = cls.quartet("token", "create", f"t{uuid.uuid4().hex[:8]}", "--role", ",".join(roles), "--serve")
+        made = cls.quartet("token", "create", f"t{uuid.uuid4().hex[:8]}", "--role", ",".join(roles), "--supplier", "care")
         for origin in cls.origins.values():
             eventually("the server knows the token", lambda: cls.status(f"{origin}/fhir/R4/Encounter/none", made["token"]) == 404)
         return made["name"], made["token"]

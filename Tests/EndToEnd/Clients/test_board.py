@@ -503,7 +503,7 @@ class FullBoard(DeskTest):
 
 
 class GuardedBoard(DeskTest):
-    options = [*DeskTest.options, "--encrypt", "--guard-restricted"]
+    options = [*DeskTest.options, "--encrypt"]
 
     def test_a_restricted_call_asks_for_a_reason(self):
         restricted = {"security": [{"system": "http://terminology.hl7.org/CodeSystem/v3-Confidentiality", "code": "R"}]}

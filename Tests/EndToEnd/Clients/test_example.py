@@ -29,7 +29,7 @@ class Example(ClusterTest):
     def setUpClass(cls):
         super().setUpClass()
         cls.servers = [f"http://{node['serve']}" for node in cls.nodes.values()][:2]
-        token = cls.quartet("token", "create", "example", "--role", "call-handling,dispatch,prescribing", "--serve")["token"]
+        token = cls.quartet("token", "create", "example", "--role", "call-handling,dispatch,prescribing", "--supplier", "care")["token"]
         Path(cls.directory, "token").write_text(token)
         cls.headers = {"Authorization": f"Bearer {token}"}
         for server in cls.servers:
@@ -121,7 +121,7 @@ class Example(ClusterTest):
             self.assertIn("latex", dict(database.execute("SELECT * FROM patients"))[patient])
         subject = catch_up()[taken][0]["subject"]
         form = {"resourceType": "Binary", "contentType": "text/plain", "data": "Zm9ybQ==", "securityContext": subject}
-        token = self.quartet("token", "create", "feed", "--role", "records", "--serve")["token"]
+        token = self.quartet("token", "create", "feed", "--role", "records", "--supplier", "care")["token"]
         Path(self.directory, "feed").write_text(token)
         feed = {"Authorization": f"Bearer {token}"}
         eventually("the server knows the token", lambda: requests.get(f"{self.servers[0]}/fhir/R4/{taken}", headers=feed).ok)

@@ -147,12 +147,12 @@ class SignIn(SignInTest):
             self.edit(name, old, new)
         eventually("the servers reload their settings", lambda: reloads() == before + 2)
 
-    def test_a_token_without_auth_time_is_reported_and_only_the_setting_refuses_it(self):
+    def test_a_token_without_auth_time_is_refused_unless_the_setting_accepts_it(self):
         subject = self.person(auth_time=None)
         page = self.board()
         self.sign_in(page, subject)
         expect(page.locator("#sign-in-reason")).to_contain_text("'auth_time' is missing")
-        self.reconfigure("require-auth-time", "#")
+        self.reconfigure("role-claim", "require-auth-time = false\nrole-claim")
         self.sign_in(page, subject)
         expect(page.locator("#link")).to_have_text("● Live")
         eventually("the server warns", lambda: "without the claim 'auth_time'" in (self.folder / "log").read_text())

@@ -100,7 +100,7 @@ class Desk:
 
 
 class Supplier(ClusterTest):
-    options = ["--tls", "--encrypt", "--guard-restricted"]
+    options = ["--tls", "--encrypt"]
 
     def command(self, line: str) -> str:
         words = [PROGRAM, *shlex.split(line)[1:], "--cluster", f"{self.directory}/cluster.json"]
@@ -130,7 +130,7 @@ class Supplier(ClusterTest):
     def test_outage(self) -> None:
         base = f"http://{self.nodes['england-1']['serve']}/fhir/R4"
         self.command("quartet grant administrators/person/developer administrator administrators/service/serve serve")
-        desk = Desk(base, self.command("quartet token create desk --role call-handling,dispatch --serve"))
+        desk = Desk(base, self.command("quartet token create desk --role call-handling,dispatch --supplier care"))
 
         # Load the history.
         records = [resource for number in range(20) for resource in history(number)]

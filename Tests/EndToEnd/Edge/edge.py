@@ -108,8 +108,7 @@ def setUpModule():
     start(["quartet", "node", "--config", "node.conf"], "hosts/england-1")
     shell("""
         quartet cluster init --topology nodes.topology --tls-certificate pki/health/on-call/person.pem \
-          --write .quartet/cluster.json
-        quartet grant health/person/on-call administrator
+          --write .quartet/cluster.json --accept-loss-of 'supplier A' --backup-suppliers 0
         quartet role set desk 'read:*:' write:england:greeting
         quartet token create desk --role desk --supplier care > token""")
 
@@ -202,6 +201,26 @@ class Servers(unittest.TestCase):
         for path, code in [("/one", 200), ("/both", 503), ("/", 200), ("/one", 200)]:
             self.assertEqual([status("fhir.example.org", path, context=context) for _ in range(6)], [code] * 6, path)
 
+    def test_the_manuals_nginx_takes_large_tokens_and_repeats_only_reads(self):
+        # Further blocks of nginx stand in for the nodes. The first is cut off from the others.
+        (configuration,) = code_blocks(page("SERVE"), "nginx")
+        stubs = ""
+        for port, node, code in [(444, "england", 503), (445, "scotland", 200), (446, "wales", 200)]:
+            configuration = configuration.replace(f"{node}-1.example.org:7402", f"127.0.0.1:{port}")
+            stubs += f"server {{ listen {port} ssl; return {code}; }}"
+        configuration = configuration.replace("root.pem", "/etc/ssl/certs/ca-certificates.crt")
+        Path("/etc/nginx/nginx.conf").write_text(configuration.rstrip().removesuffix("}") + stubs + "}")
+        context = self.start_nginx(QUEUE)
+
+        def post(name):
+            return status("nodes.example.org", f"/keyspaces/wales/v3/kv/{name}", {"key": "aw=="}, context)
+
+        self.assertEqual(post("put"), 503)
+        self.assertEqual([post("range") for _ in range(6)], [200] * 6)
+        large = "-H \"Authorization: Bearer $(printf %16000s | tr ' ' x)\""
+        answer = shell(f"curl -so /dev/null -w %{{http_code}} {large} https://nodes.example.org/")
+        self.assertEqual(answer.stdout, "200")
+
     def test_tls_1_2_needs_the_option_ecdhe_and_aead(self):
         for cipher in ["ECDHE+AESGCM", "ECDHE+CHACHA20"]:
             self.assertEqual(status(SECOND, "/readyz", context=self.trusting(cipher)), 200)
@@ -229,7 +248,8 @@ class Servers(unittest.TestCase):
         self.assertEqual(status(SECOND, "/readyz", context=self.trusting()), 200)
 
     def test_check_refuses_the_port_of_a_node(self):
-        check = "quartet serve --check --listen 127.0.0.11:"
+        check = f"quartet serve --check --tls-certificate pki/care/{FIRST}/service.pem --index-keys index-keys.json"
+        check += " --listen 127.0.0.11:"
         self.assertIn("used twice", shell(f"{check}7401", check=False).stderr)
         shell(f"{check}7403")
 

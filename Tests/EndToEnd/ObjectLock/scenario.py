@@ -66,14 +66,12 @@ def set_up():
     names = ["england", "scotland", "wales", "northern-ireland", "demographics"]
     keys = {name: secrets.token_hex(32) for name in names}
     Path("index-keys.json").write_text(json.dumps(keys | {"data": [secrets.token_hex(32)]}))
+    os.chmod("index-keys.json", 0o600)
     os.environ["QUARTET_INDEX_KEYS"] = os.path.abspath("index-keys.json")
     shell(f"""for node in {" ".join(NODES)}; do ssh $node systemctl start quartet; done
         mkdir .quartet
         quartet cluster init --topology nodes.topology --tls-certificate pki/health/on-call/person.pem \\
-          --write .quartet/cluster.json
-        until quartet cluster status; do sleep 0.2; done
-        quartet cluster apply nodes.topology
-        quartet encounters seal
+          --write .quartet/cluster.json --backup-suppliers 0
         quartet generate --encounters 100 | quartet fhir import -""")
     for heading in ["Create the bucket", "Create the users", "Mount the bucket"]:
         follow(blocks("S3", heading)[0])

@@ -1,16 +1,18 @@
 """The hosts of Tests/EndToEnd/Systemd/hosts, set up by MACHINES.md. HOME is /share on each of them."""
 
 import json
+import os
 import re
 import shlex
 import subprocess
 import time
 from contextlib import contextmanager
+from pathlib import Path
 from urllib.parse import quote
 
 from desks import SERVERS, Desk, Shift
-from harness import PROCEDURE_LIMIT, PROJECT, blocks, eventually, retry
-from machines import HOME, set_up_steps
+from harness import PROCEDURE_LIMIT, PROJECT, blocks, code_blocks, eventually, retry, sections
+from machines import HOME
 
 HOSTS = PROJECT / "Tests/EndToEnd/Systemd/hosts"
 NODES = re.findall(r'^name = "(.*)"', (HOME / "nodes.topology").read_text(), flags=re.M)
@@ -97,12 +99,28 @@ def install(package):
     admin(f"cp /share/{package} quartet.deb && apt install -y ./quartet.deb")
 
 
+def follow_released_manual():
+    """Sets up a cluster by the last release's own MACHINES.md, and returns a dispatcher's token."""
+    release = Path(os.environ["RELEASE"]) / "cluster"
+    (HOME / "released.topology").write_text((release / "seven-machines.topology").read_text())
+    admin("cp /share/released.topology nodes.topology")
+    steps = sections((release / "MACHINES.md").read_text())
+    headings = list(steps)
+    outputs = {}
+    for heading in headings[headings.index("Make certificates") : headings.index("A supplier does its own part")]:
+        if heading != "Connect a service":
+            outputs[heading] = admin(code_blocks(steps[heading])[0].replace("rules export", "rules export --yes"))
+    return outputs["Sign in a dispatcher"]
+
+
 def set_up(package):
-    """Deploys a package from HOME, and returns a dispatcher who is signed in."""
+    """Deploys a package from HOME by its own manual, and returns a dispatcher who is signed in."""
     provide_prerequisites(package)
-    for heading in set_up_steps():
-        manual("MACHINES", heading)
-    token = manual("MACHINES", "Sign in a dispatcher")
+    if package == "released.deb":
+        token = follow_released_manual()
+    else:
+        manual("MACHINES", "Set up")
+        token = manual("MACHINES", "Sign in a dispatcher").split()[0]
     for server in SERVERS:
         url = f"https://{server}/fhir/R4/Task?dispatch-queue=england/RX6"
         retry("the token works", lambda: admin(f"curl -sSf --oauth2-bearer {token} {url}"))

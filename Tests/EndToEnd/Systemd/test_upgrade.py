@@ -20,6 +20,7 @@ class Upgrade(unittest.TestCase):
         install("quartet.deb")
         current = admin("quartet version")
         self.assertNotEqual(current, released)
+        self.assertEqual(admin("quartet cluster upgrade --json | jq -c .refusals"), "[]")
         manual("MACHINES", "Set up monitoring")
         await_health()
         with undisturbed(self.desk):

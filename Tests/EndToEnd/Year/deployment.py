@@ -25,9 +25,8 @@ class DeploymentTest(unittest.TestCase):
         self.shell("ssh cad.example.org mkdir /etc/cad")
         for heading in set_up_steps():
             self.machines.manual("MACHINES", heading)
-        token = self.machines.manual("MACHINES", "Sign in a dispatcher").strip()
+        token = self.machines.manual("MACHINES", "Sign in a dispatcher").split()[0]
         self.machines.manual("MACHINES", "Connect a service")
-        self.machines.manual("MACHINES", "Give the servers their own rules")
         self.dispatcher = Desk("j.jones", self.once_accepted(token))
         self.desks = [self.dispatcher, Desk("cad")]
         self.nodes = [node["http"] for node in self.status()["nodes"]]

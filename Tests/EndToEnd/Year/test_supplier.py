@@ -2,7 +2,7 @@
 
 import unittest
 
-from harness import blocks, retry
+from harness import retry
 from machines import HOME, Machines
 
 NODES = ["england-2", "wales-1"]
@@ -24,20 +24,18 @@ class Supplier(unittest.TestCase):
 
     def test_it_keeps_its_key(self):
         shell = self.machines.shell
-        *authorities, nodes = blocks("MACHINES", "Make certificates")[0].splitlines()
-        shell("\n".join(authorities))
+        shell("quartet cert root --cluster encounters.example --out pki")
         self.supplier("openssl ecparam -genkey -noout -name prime256v1 -out b.key")
         self.supplier("openssl req -new -key b.key -subj /CN=b -out b.csr")
         shell("quartet cert authority b --root pki --request supplier/b.csr")
-        shell(nodes)
-        self.manual("Make the keys", "Choose settings", "Prepare a machine", "Start a node")
+        self.assertIn("does not answer yet", shell("quartet-deploy up 2>&1 || [ $? = 75 ]"))
         self.assertFalse(any((HOME / node).exists() for node in NODES), "the administrator logged in at B")
 
-        shell("cp -r --parents pki/b nodes.topology *.settings backup.pem quartet.deb supplier")
+        shell("cp -r --parents pki/b nodes.topology backup.pem quartet.deb supplier")
         self.supplier("mv b.key pki/b/authority.key")
-        for command in ["certificates", "prepare", "start"]:
-            self.supplier(f"quartet-deploy {command}")
-        self.manual("Bootstrap the cluster", "Secure the cluster", "A supplier does its own part")
+        self.supplier("quartet-deploy up")
+        self.assertEqual(self.supplier("ls -d *.json *.tar backup.key pki/* 2> /dev/null || true").split(), ["pki/b"])
+        self.manual("Set up", "A supplier does its own part")
         self.supplier(
             """
             quartet cert service operator --authority pki/b

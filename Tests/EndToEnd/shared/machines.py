@@ -12,9 +12,10 @@ DAY = 86400
 
 
 def set_up_steps():
-    """Returns the headings of MACHINES.md whose commands set up a cluster, its servers and its monitoring."""
+    """Returns the headings of the single steps in MACHINES.md that set up a cluster, its servers and its monitoring."""
     steps = list(sections(page("MACHINES")))
-    return steps[steps.index("Make certificates") : steps.index("Sign in a dispatcher")]
+    steps = steps[steps.index("Make certificates") : steps.index("Enable the timers") + 1]
+    return [heading for heading in steps if blocks("MACHINES", heading)]
 
 
 class Machines:

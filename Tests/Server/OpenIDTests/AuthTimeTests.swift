@@ -5,9 +5,9 @@ import Testing
 
 @Suite("A provider's token without auth_time")
 struct AuthTimeTests {
-  private static let strict: String = Fixture.text.replacing("role-claim", with: "require-auth-time = true\nrole-claim")
+  private static let strict: String = Fixture.text.replacing("require-auth-time = false", with: "")
 
-  @Test("The setting refuses the token, but keeps the sessions that have started")
+  @Test("The default refuses the token, but keeps the sessions that have started")
   func refusal() throws {
     var fixture = try Fixture()
     let session = try fixture.session(by: fixture.server())

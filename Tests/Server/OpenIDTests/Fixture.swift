@@ -20,6 +20,7 @@ struct Fixture {
     strength-claim = "amr"
     strength = "mfa, 3"
     role-claim = "roles"
+    require-auth-time = false
     [[issuer.map]]
     value = "Dispatcher"
     roles = "Dispatch, serve.booking"
@@ -33,6 +34,7 @@ struct Fixture {
     strength-claim = "acr"
     strength = "high"
     role-claim = "groups"
+    require-auth-time = false
     """
 
   let file: JSONValue

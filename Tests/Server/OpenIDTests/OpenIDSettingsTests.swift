@@ -23,12 +23,12 @@ struct OpenIDSettingsTests {
   @Test(
     "An unsafe setting is refused, with its line",
     arguments: [
-      ("dispach", "Administrator", 13), ("dispach", "serve.administrator", 13), ("dispach", "booking,serve", 13),
-      ("https://second", "http://second", 15), ("https://second", "http://localhost@second", 15),
-      ("second.example.org", "id.example.org/K", 15), ("second.jwks", "./first.jwks", 17), ("high", ",", 19),
-      ("Typo", "Typo ", 12), ("\"groups\"", "\"groups\"\nsession = 13h", 21),
-      ("\"groups\"", "\"groups\"\nkeys-url = \"file:///keys\"", 21), ("strength = \"high\"", "", 14),
-      ("\"groups\"", "\"groups\"\nsign-out-url = \"javascript:close()\"", 21),
+      ("dispach", "Administrator", 14), ("dispach", "serve.administrator", 14), ("dispach", "booking,serve", 14),
+      ("https://second", "http://second", 16), ("https://second", "http://localhost@second", 16),
+      ("second.example.org", "id.example.org/K", 16), ("second.jwks", "./first.jwks", 18), ("high", ",", 20),
+      ("Typo", "Typo ", 13), ("\"groups\"", "\"groups\"\nsession = 13h", 22),
+      ("\"groups\"", "\"groups\"\nkeys-url = \"file:///keys\"", 22), ("strength = \"high\"", "", 15),
+      ("\"groups\"", "\"groups\"\nsign-out-url = \"javascript:close()\"", 22),
     ])
   func refusals(old: String, new: String, line: Int) {
     let error = #expect(throws: SettingsError.self) {

@@ -154,7 +154,8 @@ struct BoardTests {
     silence(.wales)
     let details = try await details(of: task)
     #expect(details["allergies"]?["unchecked"]?.text().contains("wales") == true)
-    #expect(details["patient"]?["born"] == "1961-04-02")
+    // The silent nation has no stale copy here, so a restriction cannot be ruled out.
+    #expect(details["patient"] == ["missing": "unchecked"] && details["place"]?["lines"] == ["by the bandstand"])
   }
 
   @Test("A call of a merged record shows the record that stands for the person")

@@ -109,7 +109,7 @@ struct FetchedCallTests {
     let patient = Self.resource("Patient/own").with("meta", ["security": [["code": "R"]]])
     let names = ["Medication/a", "Condition/own", "Practitioner/missing"]
     try await add([patient, Self.call, referring(Self.parts[0], to: names)] + Self.includable.dropLast())
-    let oversight = AccessRecorder(store.erased, guardsRestricted: true)
+    let oversight = AccessRecorder(store.erased)
     let caller = try FHIRCaller.with(role: "records", on: store.erased, oversight: oversight)
     let masked = try await fetch("Encounter/call/$everything", by: caller)
     #expect(masked.text.contains("suppressed") && !names.contains { masked.text.contains($0) })

@@ -23,7 +23,7 @@ struct QueueCacheTests {
 
   init() {
     store = EncounterStore(secrets: .encryptedDevelopment) { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }.erased
-    oversight = AccessRecorder(store, guardsRestricted: true)
+    oversight = AccessRecorder(store)
     cache = QueueCache { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }
   }
 

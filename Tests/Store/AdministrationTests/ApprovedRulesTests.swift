@@ -46,7 +46,7 @@ struct ApprovedRulesTests {
         let acts: [AccessRules.Act] = [.read(.rows([key], revision: .zero)), .write(.transaction(put))]
         for (place, act) in acts.enumerated() {
           for (way, rules) in [rows.access, rows.accessAtServe].enumerated()
-          where rules.closed.refusal(of: act, in: keyspace, by: Caller(name)) == nil {
+          where rules.refusal(of: act, in: keyspace, by: Caller(name)) == nil {
             admitted.insert("\(name) \(keyspace) \(key.bytes) \(place) \(way)")
           }
         }
@@ -58,7 +58,7 @@ struct ApprovedRulesTests {
   @Test("A change that lets anybody do more is listed for review", arguments: 1...8 as ClosedRange<UInt64>)
   func listsEveryWidening(seed: UInt64) throws {
     var random = SplitMix64(seed: seed)
-    var before = ApprovedRules()
+    var before = try ApprovedRules().applying([])
     for step in 0..<60 {
       let after = try before.applying([change(using: &random)])
       let gained = admissions(after.metadata).subtracting(admissions(before.metadata))

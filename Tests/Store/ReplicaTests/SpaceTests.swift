@@ -103,8 +103,9 @@ struct SpaceTests {
 
     for number in UInt64(2)...3 { hear(bench, from: number, isLow: true, free: Self.low / 4) }
     #expect(propose(bench, write, by: administrator) == nil)
-    #expect(propose(bench, write, by: service) == .noSpace)
-    #expect(propose(bench, write, by: Caller(onCall, via: Principal("s3/node/wales-1"))) == .noSpace)
+    for other in [service, Caller(onCall, via: Principal("s3/node/wales-1"))] {
+      #expect(propose(bench, write, by: other) == (hasGrants ? .noSpace : .unauthorised))
+    }
 
     for number in UInt64(2)...3 { hear(bench, from: number, isLow: true, free: Self.low / 4 - 1) }
     #expect(propose(bench, write, by: administrator) == .noSpace)

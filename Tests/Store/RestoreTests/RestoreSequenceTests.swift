@@ -1,5 +1,6 @@
 import Glibc
 import QuartetAdministration
+import QuartetBackup
 import QuartetBase
 import QuartetModel
 import QuartetRestore
@@ -40,6 +41,8 @@ struct RestoreSequenceTests {
     var forgotten: Set<Identifier> = []
     /// The earliest time to which `system` can be restored.
     var compactedAt: Int64 = 0
+    /// How many of `moments` come from earlier clusters.
+    var inheritedMoments = 0
   }
 
   private final class Run {
@@ -60,6 +63,7 @@ struct RestoreSequenceTests {
 
     func live(_ cluster: BenchCluster, _ inherited: Deeds) throws {
       var done = inherited
+      done.inheritedMoments = done.moments.count
       for step in 0..<(3 + pick(12)) {
         count += 1
         let metadata = try cluster.metadata()
@@ -108,13 +112,18 @@ struct RestoreSequenceTests {
       let known = try #require(deeds[source.id])
       let moment = known.moments[pick(known.moments.count)]
       let time = RestoreJob.RequestedRecoveryPoint.time(WallTime(milliseconds: moment.time))
-      let point = [.end, .revision(moment.revision), time][pick(3)]
+      var point = [.end, .revision(moment.revision), time][pick(3)]
       let leftOut = clusters.filter { $0 !== source && pick(6) == 0 }.map(\.id)
       func options(_ job: inout RestoreJob) {
         job.leftOut = leftOut.map(\.description)
         if point == time, moment.time > known.compactedAt { job.points["system"] = time }
       }
 
+      if point == time, known.moments.prefix(known.inheritedMoments).contains(where: { $0 == moment }) {
+        let error = #expect(throws: ArchiveError.self, "seed \(seed)") { try source.restore(point, options) }
+        #expect("\(String(describing: error))".contains("did not exist"), "seed \(seed)")
+        point = .revision(moment.revision)
+      }
       let restored = try source.restore(point, options)
       let plan = try source.restore(point) {
         options(&$0)

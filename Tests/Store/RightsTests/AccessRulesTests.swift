@@ -74,7 +74,7 @@ struct AccessRulesTests {
       remembered(.put(previous: row)), remembered(.delete(count: 1, previous: [row])),
       remembered(.range(RangeResult(items: [row], more: false, count: 1))),
     ]
-    for name in ["b/service/booking", "b/token/web"] {
+    for name in ["b/service/booking"] {
       for act in acts {
         let refusal = try #require(rules.refusal(of: act, in: "wales", by: try caller(name)))
         #expect(refusal.message.hasPrefix(name) && refusal.message.contains("prescribing"))
@@ -123,7 +123,41 @@ struct AccessRulesTests {
       #expect(try may(name, .seeStatus, in: ""), "\(name)")
     }
     #expect(try !may("b/service/other", .seeStatus, in: "") && !may("a/person/x", .seeStatus, in: ""))
-    #expect(AccessRules().refusal(of: .seeStatus, in: "", by: try caller("b/service/other")) == nil)
+  }
+
+  @Test("Without grants, only an administrator's certificate has access")
+  func withoutGrants() throws {
+    for act in [.seeStatus, .transferLeadership, read(.all), write(put("x")), .write(.compact(Revision(1)))] {
+      #expect(AccessRules().refusal(of: act, in: "wales", by: try caller("health/person/any")) == nil)
+      for other in [
+        try caller("b/service/any"), try caller("b/person/any"), try caller("health/person/any", via: "b/node/n"),
+      ] {
+        #expect(AccessRules().refusal(of: act, in: "wales", by: other) != nil)
+      }
+    }
+  }
+
+  @Test(
+    "A token's clinical roles allow nothing at a node", arguments: ["dispatch", "records", "safety-reader", "flags"])
+  func clinicalToken(role: String) throws {
+    let holder = try caller("b/token/web")
+    let custom = [Role("flags", [Right(.read, "r/Flag/")]), Role("rota", [Right(.read, "rota/")])]
+    let token = AccessRules.Token(principal: holder.principal, roles: [role, "rota"], expires: .zero)
+    for isAtServer in [false, true] {
+      let rules = AccessRules(roles: custom, tokens: [.zero: token], isAtServer: isAtServer)
+      #expect((rules.refusal(of: read(KeyRange(prefix: "r/Flag/")), in: "wales", by: holder) == nil) == isAtServer)
+      #expect(rules.refusal(of: read(KeyRange(prefix: "rota/")), in: "wales", by: holder) == nil)
+    }
+  }
+
+  @Test("A stored role keeps its meaning if it is named safety-reader, but replaces no other built-in role")
+  func storedRole() throws {
+    let stored = ["safety-reader", "booking"].map { Role($0, [Right(.read, "\($0)/")]) }
+    let rules = AccessRules(grants: ["b/": ["safety-reader", "booking"]], roles: stored)
+    for (prefix, mayRead) in [("safety-reader/", true), ("r/Flag/", false), ("booking/", false), ("r/Slot/", true)] {
+      let refusal = rules.refusal(of: read(KeyRange(prefix: Key(prefix))), in: "wales", by: try caller("b/service/any"))
+      #expect((refusal == nil) == mayRead, "\(prefix)")
+    }
   }
 
   @Test("Control rows need an administrator's certificate and the role")
@@ -144,13 +178,5 @@ struct AccessRulesTests {
     let claim = try caller("health/person/on-call").actor(claiming: "")
     #expect(try caller(node).acting(for: claim).writer == ProvenWriter(name: "health/person/on-call", via: node))
     #expect(try caller("b/service/booking").acting(for: claim).writer == ProvenWriter(name: "b/service/booking"))
-  }
-
-  @Test("Without a grant certificates may do all but steer, and a token still has only its roles")
-  func open() throws {
-    let open = AccessRules(tokens: rules.tokens)
-    #expect(open.refusal(of: .write(.compact(Revision(2))), in: "wales", by: try caller("b/service/x")) == nil)
-    #expect(open.refusal(of: write(delete(.all)), in: "system", by: try caller("b/service/x")) != nil)
-    #expect(open.refusal(of: read(.all), in: "wales", by: try caller("b/token/web")) != nil)
   }
 }

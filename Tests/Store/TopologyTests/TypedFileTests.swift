@@ -17,6 +17,18 @@ import Testing
 
   private func problems(_ text: String) -> String { problems(Array(text.utf8)) }
 
+  @Test("A topology's lists of names take any separator, and no name that ssh could take for an option")
+  func deployment() throws {
+    let node = Self.table("wales-1", host: "127.0.0.1") + "backups = '/mnt/b'\n"
+    let file = try TopologyFile(
+      parsing: "administrators = ' On-Call ;deputy, '\nservers = 'a.example b.example'\n" + node)
+    #expect(file.deployment.administrators == ["on-call", "deputy"] && file.deployment.servers.count == 2)
+    #expect(Array(file.deployment.backups.values) == ["/mnt/b"] && file.deployment.monitor == nil)
+    for line in ["servers = '-oProxy'", "servers = 'a, a'", "monitor = 'a, b'", "administrators = '../x'"] {
+      #expect(throws: SettingsError.self) { try TopologyFile(parsing: line + "\n" + node) }
+    }
+  }
+
   @Test("Every setting takes a nation as people type it", arguments: ["Northern Ireland", "NORTHERN_IRELAND"])
   func nations(name: String) throws {
     let node = Self.table("a", host: "127.0.0.1").replacing("wales", with: name)

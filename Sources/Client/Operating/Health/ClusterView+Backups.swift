@@ -31,12 +31,19 @@ extension ClusterView {
       + [loneWriterWarning].compactMap(\.self)
   }
 
-  /// A warning if all backup writers belong to one supplier, because ransomware there could destroy every backup.
+  /// A warning if too few suppliers write backups, because ransomware at one could destroy them all. A cluster without
+  /// TLS, or that of `quartet dev`, may have no backups at all.
   var loneWriterWarning: String? {
     let members = writers.map(\.node).filter { $0.row == nil || $0.row?.state == .member }
     let suppliers = Set(members.map(\.file.supplier))
-    guard suppliers.count == 1, let supplier = suppliers.first else { return nil }
+    let needed = rows.setUp?.backupSuppliers ?? SetUpRow.safeBackupSuppliers
+    guard suppliers.count < needed else { return nil }
     let scope = nodes.allSatisfy { $0.status != nil } ? "" : "among the reachable nodes, "
+    guard let supplier = suppliers.first else {
+      let isDevelopment: Bool = nodes.contains { $0.file.pid != 0 }
+      guard usesTLS == true, !isDevelopment, !keyspaces.isEmpty else { return nil }
+      return "\(scope)no node writes backups: see 'Set up backups' in BACKUP.md"
+    }
     return "\(scope)only supplier \(supplier) writes backups (\(WriteProblem.list(members.map(\.name)))). "
       + "Enable backups at a second supplier: see 'Set up backups' in BACKUP.md"
   }

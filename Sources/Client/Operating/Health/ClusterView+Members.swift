@@ -40,8 +40,9 @@ extension ClusterView {
   package static func ask(
     _ client: QuartetClient, _ cluster: ClusterFile, timeout: Interval = quickTimeout
   ) async -> ClusterView {
-    let direct = await askDirectly(client, cluster, timeout: timeout)
+    var direct = await askDirectly(client, cluster, timeout: timeout)
     var nodes = direct.nodes
+    direct.usesTLS = client.usesTLS
     for place in nodes.indices where nodes[place].status == nil {
       guard let keyspace = direct.keyspaces.first(where: { $0.leaderHeardByFollowers == nodes[place].name }),
         let status = try? await client.status(ofLeaderOf: keyspace.name, timeout: timeout),
@@ -55,6 +56,7 @@ extension ClusterView {
     var view = ClusterView(nodes: nodes)
     if !direct.dissenters.isEmpty { view.dissenters = direct.dissenters }
     view.removedRivals = direct.removedRivals
+    view.usesTLS = direct.usesTLS
     return view
   }
 

@@ -46,7 +46,7 @@ extension ClusterView {
     let serving = nodes.compactMap(\.status).filter { !$0.cluster.isZero }
     guard !serving.isEmpty, serving.allSatisfy(\.facts.lacksGrants) else { return [] }
     return [
-      "no roles are granted, so every certificate may read, change and erase all data: see 'quartet grant --help'"
+      "no roles are granted, so only administrators' certificates have access: see 'quartet grant --help'"
     ]
   }
 }

@@ -50,8 +50,10 @@ package struct ClusterView: Sendable {
   var removedRivals: [String] = []
   /// The dates of the asker's own certificate, its authorities and the root, if it wants to be warned of them.
   package var ownChain: [Validity] = []
-  /// A warning about the keys of the encounters, which only a higher layer can judge.
-  package var keyWarning: String?
+  /// Warnings about the keys of the encounters, which only a higher layer can judge.
+  package var keyWarnings: [String] = []
+  /// Whether the nodes were reached over TLS. Nil if the view was not made by asking them.
+  package var usesTLS: Bool?
 
   package init(nodes all: [NodeAnswer]) {
     let answers = NodeAnswer.ofOneCluster(all)

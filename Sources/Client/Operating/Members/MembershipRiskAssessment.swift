@@ -1,7 +1,7 @@
 package import QuartetAdministration
 import QuartetBase
 import QuartetRaft
-import QuartetTopology
+package import QuartetTopology
 import QuartetWire
 
 /// Assesses the risks of a membership change: survival goals that it breaks, and failures that the cluster tolerates
@@ -33,8 +33,8 @@ package struct MembershipRiskAssessment {
       let known = change.record.rows.goals.contains(goal) ? before.shortfalls(of: goal) : []
       for new in electorate.shortfalls(of: goal)
       where !known.contains(where: { $0.value == new.value && $0.votes - $0.mayLose >= new.votes - new.mayLose }) {
-        costs["\(new.dimension) \(new.value.isEmpty ? "unset" : new.value)"] =
-          "the goal '\(goal)' would not be met: \(new)"
+        let (name, text) = new.risk(to: goal)
+        costs[name] = text
       }
     }
   }
@@ -95,9 +95,10 @@ package struct MembershipRiskAssessment {
       + (members.count.isMultiple(of: 2) ? [even] : [])
   }
 
-  /// Returns the losses to record as accepted. Throws unless `list`, the value of `--accept-loss-of`, names every risk
-  /// in `costs`.
-  package func accepted(_ list: String) throws(OperatingError) -> [NamedLoss] {
+  /// Throws unless `list`, the value of `--accept-loss-of`, names every risk in `costs`. Returns the names in the list.
+  @discardableResult
+  package static func requireAcceptance(of costs: [String: String], in list: String) throws(OperatingError) -> [String]
+  {
     let named = list.lowercased().split(separator: ",").map {
       $0.split { $0.isWhitespace || $0 == "=" || $0 == ":" }.joined(separator: " ")
     }
@@ -108,10 +109,23 @@ package struct MembershipRiskAssessment {
         "nothing was changed, because\n" + open.map { "  \($0.value)\n" }.joined()
           + "To proceed anyway, add --accept-loss-of '\(costs.keys.sorted().joined(separator: ", "))'")
     }
+    return named
+  }
+
+  /// Returns the losses to record as accepted. Throws unless `list` names every risk.
+  package func accepted(_ list: String) throws(OperatingError) -> [NamedLoss] {
+    let named: [String] = try Self.requireAcceptance(of: costs, in: list)
     // Pass on everything that the operator listed in `--accept-loss-of`, even if this command saw no need for it. The
     // leaders make their own assessment and may find more risks, for example if a node answers but lags.
     let possible = members.flatMap { [NamedLoss.node($0.id), .supplier($0.supplier), .nation($0.nation)] }
     return Array(existingLosses.union(costs.keys.compactMap { NamedLoss($0) }))
       + possible.filter { named.contains("\($0)".lowercased()) }
+  }
+}
+
+extension Electorate.Shortfall {
+  /// The name that `--accept-loss-of` takes, and an explanation.
+  package func risk(to goal: SurvivalGoal) -> (name: String, text: String) {
+    ("\(dimension) \(value.isEmpty ? "unset" : value)", "the goal '\(goal)' would not be met: \(self)")
   }
 }

@@ -13,12 +13,11 @@ enum GrantCommand {
       b/service/ or b/ matches all names below it. 'quartet role list' shows the roles. Without arguments it lists the \
       grants. Give SUPPLIER/token/NAME to change the roles of a token, which keeps its secret.
 
-      Until the first grant, every certificate may read, change and erase all data. After it, whatever is not granted \
-      is refused. So your first 'quartet grant' must make you an administrator. On a live cluster it should also give \
-      every service its role, so that none is locked out. All the grants in one command take effect together. You \
-      cannot revoke your own administrator role.
+      Whatever is not granted is refused. 'quartet cluster init' makes its caller the first administrator. A cluster \
+      without any grant admits only administrators' certificates, and its first grant must make you an administrator. \
+      All the grants in one command take effect together. You cannot revoke your own administrator role.
 
-      A change applies within a second, even on open connections. It needs TLS and feature level 2.
+      A change applies within a second, even on open connections. It needs TLS.
       """,
     arguments: [ArgumentSpec("PAIR", "A principal and then a role.", .any)],
     options: [
@@ -27,9 +26,7 @@ enum GrantCommand {
       CommandTree.clusterOption,
     ],
     examples: [
-      .init(
-        "quartet grant health/person/on-call administrator a/service/dispatch dispatch",
-        "Turn access control on, with one administrator and one service."),
+      .init("quartet grant health/person/deputy administrator", "Add an administrator."),
       .init("quartet grant b/service/booking booking", "Give a service the role booking."),
       .init("quartet grant b/service/booking booking --undo", "Take that role away again."),
     ],
@@ -53,7 +50,6 @@ enum GrantCommand {
       }
       return (grantee: grantee, role: invocation.role(words[place + 1]))
     }
-    var isFirst = false
     var remaining: [(grantee: String, role: String)] = []
     var strangers: [String] = []
     let removal = RulesChange.removal { rows in
@@ -63,7 +59,6 @@ enum GrantCommand {
     }
     let own: RulesChange = isUndo ? removal : .addition { try AccessChangeBuilder($0).grant(pairs) }
     let isChanged = try await invocation.changeAccess(own) { access in
-      isFirst = access.hasNoGrants && !pairs.allSatisfy { AccessChangeBuilder.isToken($0.grantee) }
       guard isUndo else { return try access.grant(pairs) }
       for grantee in Set(pairs.map(\.grantee)).sorted() {
         let covering = access.grants(covering: grantee)
@@ -79,13 +74,11 @@ enum GrantCommand {
       "Access remains through another grant. To revoke it, run 'quartet grant \($0.grantee) \($0.role) --undo'"
     }
     let verb = isUndo ? (isChanged ? "does not have" : "did not have") : (isChanged ? "has" : "had")
-    let first =
-      isFirst && isChanged ? ["Access control is now enabled: requests without a matching grant are refused."] : []
     return invocation.report(
       .object(present: [
         "changed": .bool(isChanged), "granted": .bool(!isUndo), "grants": json(pairs),
         "remaining": isUndo ? json(remaining) : nil,
-      ]), pairs.map { "\($0.grantee) \(verb) the role \($0.role)" } + first + left)
+      ]), pairs.map { "\($0.grantee) \(verb) the role \($0.role)" } + left)
   }
 
   /// Prints a note for each grantee that no node has seen, in case its name is mistyped. Such a grant is not refused,
@@ -116,6 +109,6 @@ enum GrantCommand {
     }
     return invocation.report(
       ["grants": .array(pairs)],
-      grants.isEmpty ? ["There are no grants, so every certificate has full access to the data."] : table.lines)
+      grants.isEmpty ? ["There are no grants, so only administrators' certificates have access."] : table.lines)
   }
 }

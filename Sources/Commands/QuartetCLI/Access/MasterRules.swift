@@ -4,7 +4,6 @@ import QuartetBase
 import QuartetClient
 import QuartetNetwork
 import QuartetOperating
-import QuartetRights
 import QuartetSystem
 
 /// The master copy of the rules file. It lies beside the cluster file, so that a command for one cluster never changes
@@ -14,11 +13,20 @@ struct MasterRules {
   typealias Edit = (ControlRows) throws -> [ControlRows.Change]
 
   let path: String
+  /// False for `quartet dev`, whose servers read the master copy itself.
+  private let needsDeploying: Bool
   private let console: Console
 
-  init(beside found: ClusterDiscovery.Found, console: Console) {
-    path = (found.path.hasSuffix(".json") ? String(found.path.dropLast(".json".count)) : found.path) + ".rules.json"
+  init(at path: String, needsDeploying: Bool, console: Console) {
+    self.path = path
+    self.needsDeploying = needsDeploying
     self.console = console
+  }
+
+  init(beside found: ClusterDiscovery.Found, console: Console) {
+    let stem: String = found.path.hasSuffix(".json") ? String(found.path.dropLast(".json".count)) : found.path
+    self.init(
+      at: "\(stem).rules.json", needsDeploying: found.cluster.nodes.allSatisfy { $0.serve == nil }, console: console)
   }
 
   var exists: Bool { LocalFiles.exists(path) }
@@ -57,6 +65,13 @@ struct MasterRules {
     }
   }
 
+  /// Saves the changes, in a new file if there is none.
+  func start(with changes: [ControlRows.Change]) throws {
+    let before: ApprovedRules = exists ? try Self.read(path) : ApprovedRules()
+    let after: ApprovedRules = try before.applying(changes)
+    if after != before { try replace(before, with: after) }
+  }
+
   /// Saves rules that an administrator has reviewed, unless another command has changed the file meanwhile.
   func replace(_ before: ApprovedRules, with after: ApprovedRules) throws {
     try whileLocked {
@@ -69,7 +84,7 @@ struct MasterRules {
 
   private func save(_ after: ApprovedRules, replacing before: ApprovedRules) throws {
     try LocalFiles.replace(path, with: after.bytes, mode: 0o600)
-    guard before.serial > 0 else { return }
+    guard before.serial > 0, needsDeploying else { return }
     let widens: Bool = !after.metadata.access(beyond: before.metadata).isEmpty
     let consequence: String =
       widens ? "Until then, FHIR servers refuse the added access" : "Until then, a compromised node could undo this"
@@ -107,24 +122,28 @@ extension Invocation {
   /// Changes the master rules file, if there is one. A failure is only a warning, so that it cannot stop an isolation.
   func updateRules(_ edit: MasterRules.Edit) {
     do {
-      if let master = try masterRules() { try master.update(edit) } else { _ = warnOfUnusedRules() }
+      if let master = try masterRules() { try master.update(edit) } else { warnOfMissingRules() }
     } catch {
       console.warn(
         "the rules file lacks this change. Fix this, and repeat the command: \(CommandFailure(error).message)")
     }
   }
 
-  /// Warns if this directory has a master rules file, but the command was given another description of the cluster.
-  /// Returns whether it has warned.
-  private func warnOfUnusedRules() -> Bool {
-    guard let directory = try? discovery().workingDirectory,
-      let usual = try? ClusterDiscovery(workingDirectory: directory).find(),
-      case let master = MasterRules(beside: usual, console: console), master.exists
-    else { return false }
+  /// Throws if the cluster has TLS, and this machine has no master rules file. Added access would not work at the FHIR
+  /// servers, and a renewed token would lose both its secrets there.
+  func requireMasterRules() throws {
+    guard try masterRules() == nil, try credentials() != nil else { return }
+    let path: String = MasterRules(beside: try findCluster(), console: console).path
+    throw CommandFailure(
+      .notApplied, "noMasterRules",
+      "nothing was changed, because the master rules are not at '\(path)'. Use the machine that has them, or fetch a "
+        + "FHIR server's copy with 'quartet-deploy rules'. If there is no copy, run 'quartet rules export'")
+  }
+
+  private func warnOfMissingRules() {
+    guard (try? credentials()) != nil else { return }
     console.warn(
-      "'\(master.path)' does not get this change, because the command does not use '\(usual.path)'. "
-        + "If both mean the same cluster, run 'quartet rules export'")
-    return true
+      "this machine has no master rules, so a compromised node could undo this. Repeat the command where they are")
   }
 
   /// Runs `body`, which changes the cluster's access rules, and makes the same change in the master rules file.
@@ -132,17 +151,9 @@ extension Invocation {
     approving change: RulesChange, _ body: (QuartetClient, ClusterFile) async throws -> Result
   ) async throws -> Result {
     guard let master = try masterRules() else {
-      let (result, hasServers): (Result, Bool) = try await withClient { client, file in
-        let result: Result = try await body(client, file)
-        let grants: [String: [String]]? = try? await ControlEditor(client).rows.grants
-        return (result, grants?.values.contains { $0.contains(Role.serve.name) } == true)
-      }
-      // The cluster does not record whether its servers use a rules file, so the note is conditional.
-      if !warnOfUnusedRules(), hasServers {
-        console.say(
-          "There is no master rules file here. If the FHIR servers use one, run 'quartet rules export' and "
-            + "'quartet-deploy rules' where it is kept.")
-      }
+      if case .addition = change { try requireMasterRules() }
+      let result: Result = try await withClient(body)
+      warnOfMissingRules()
       return result
     }
     let result: Result

@@ -9,12 +9,12 @@ enum RulesCommands {
   static let spec: CommandSpec = CommandSpec(
     "rules", "Keep the access rules in a file that no node can change",
     discussion: """
-      A compromised node can forge the cluster's grants. A FHIR server with --rules gives a caller a permission only \
+      A compromised node can forge the cluster's grants. So a FHIR server gives a caller a permission only \
       if both the cluster and its rules file do.
 
-      The master copy lies beside the cluster file: .quartet/cluster.rules.json for .quartet/cluster.json. Once it \
-      exists, every command that changes roles, grants, tokens, revocations or isolations makes its own change there \
-      too. 'quartet-deploy rules' copies it to the servers.
+      The master copy lies beside the cluster file: .quartet/cluster.rules.json for .quartet/cluster.json. \
+      'quartet cluster init' starts it. Every command that changes roles, grants, tokens, revocations or isolations \
+      makes its own change there too, and none adds access without it. 'quartet-deploy rules' copies it to the servers.
       """,
     examples: [.init("quartet rules export", "Review the cluster's rules, and write the master copy.")],
     children: [export, show])
@@ -22,7 +22,7 @@ enum RulesCommands {
   private static let export: CommandSpec = CommandSpec(
     "export", "Review the cluster's access rules, and save them in the master copy",
     discussion: """
-      Use this to create the file, and to take in changes that were made on another machine. It lists what it would \
+      Use this to create a missing file, and to take in changes that were made on another machine. It lists what it would \
       add and remove, and asks. Without a terminal, run it with --plan, and then with --approve and the code that this prints.
 
       A node may have forged any line, so approve only changes that you know of. If a line is unknown to you, answer \
@@ -66,9 +66,6 @@ enum RulesCommands {
     let master: MasterRules = MasterRules(beside: found, console: invocation.console)
     let before: ApprovedRules = master.exists ? try MasterRules.read(master.path) : ApprovedRules()
     let cluster: ControlRows = try await invocation.controlRows()
-    guard !cluster.grants.isEmpty else {
-      throw CommandFailure(.notApplied, "refused", "the cluster has no grants: run 'quartet grant' first")
-    }
     let after: ApprovedRules
     do { after = try before.adopting(cluster) } catch {
       throw CommandFailure.badData("the cluster's rules cannot be saved: \(error)")
@@ -86,10 +83,10 @@ enum RulesCommands {
     if !invocation.isJSON { for line in lines { invocation.console.line(line) } }
     let code: String = Digest(of: after.bytes).short
 
-    let saves: Bool = !lines.isEmpty && !invocation.has("--plan")
+    let saves: Bool = (!lines.isEmpty || before.serial == 0) && !invocation.has("--plan")
     if saves {
       guard unconfirmed.isEmpty else { throw CommandFailure(.notApplied, "refused", unconfirmedAdvice) }
-      try confirm(code, invocation)
+      if !lines.isEmpty { try confirm(code, invocation) }
       try master.replace(before, with: after)
     }
     let serial: Int = saves ? after.serial : before.serial

@@ -17,8 +17,8 @@ enum BackupVerifyCommand {
       with the digests that the nodes recorded, and saves the result in the repository for 'quartet backup prune'. \
       Only a test restore shows that the backups can be used, and up to what time.
 
-      With --index-keys as well, it checks that services could read the restored rows with that key file. It warns \
-      if a writer's newest backups are encrypted to another key than the other writers', or than the first of --key.
+      With --index-keys as well, it checks that this key file opens the restored rows, and has the retired keys that the \
+      oldest recovery point needs. It warns if a writer's newest backups are encrypted to another key than the other writers', or than the first of --key.
 
       If the repository holds several clusters, --cluster-id names the running one, to which --max-age and the key file \
       apply. Without it, any cluster can satisfy --max-age, and the key file must fit the one that wrote last. Exit \
@@ -27,7 +27,7 @@ enum BackupVerifyCommand {
     arguments: [BackupCommands.repository],
     options: [
       RestoreCommand.keyOption,
-      OptionSpec("--index-keys", "FILE", "With --key: the key file to check. Default: $QUARTET_INDEX_KEYS."),
+      OptionSpec("--index-keys", "FILE", "With --key: the key file with all data keys. Default: $QUARTET_INDEX_KEYS."),
       OptionSpec(
         "--max-age", "TIME",
         "With --key: fail if the newest recovery point was older than this when the command started.", .duration
@@ -160,6 +160,7 @@ enum BackupVerifyCommand {
     var trial = RestoreJob()
     trial.repositories = [repository]
     trial.keys = keys
+    trial.trustsIsolated = { _ in true }
     trial.progress = RestoreProgress.reporter(on: console)
     trial.points = Dictionary(uniqueKeysWithValues: keyspaces.map { ($0, .end) })
     return trial
@@ -180,7 +181,9 @@ enum BackupVerifyCommand {
       return []
     }
     if let keyFile {
-      let misfits = try RestoredStateReader(in: work.path).misfits(of: keyFile, readsAllRows: true)
+      let states = try RestoredStateReader(in: work.path)
+      let misfits =
+        try states.misfits(of: keyFile, readsAllRows: true) + states.missingRetiredKeys(of: keyFile, repository)
       if isFormer {
         // A restore leaves the former cluster's backups behind, and a later rotation retires the key that they need.
         verdict.notes += misfits.map { "for the former cluster \(repository.cluster), \($0)" }

@@ -36,7 +36,9 @@ enum RestoreCommand {
       Give every source you have. They are compared, and one fills in where another is corrupt. The restore also reads \
       what happened after the recovery point. It lists the requests from that period in undone.csv, and the new \
       cluster refuses retries of them. Access that was removed in that period (by a revocation, an isolation or a \
-      withdrawn grant) stays removed. The report says what may be lost, and is kept as report.txt.
+      withdrawn grant) stays removed. Later restrictions and legal holds are kept, and a patient who was later erased \
+      is restricted. An isolated supplier's files are left out. The report says what may be lost, and is kept as \
+      report.txt.
 
       If a repository holds several clusters, name the directory of the one to restore. Every other cluster in the \
       given repositories that wrote after the recovery point counts as later. The restore lists its requests as undone \
@@ -62,6 +64,7 @@ enum RestoreCommand {
       OptionSpec(
         "--without", "SERIES", "Leave out these series (KEYSPACE/SERIES), writers or clusters (by id), comma-separated."
       ),
+      OptionSpec("--with", "NODES", "Use these nodes' files although their supplier is isolated, comma-separated."),
       OptionSpec("--yes", nil, "Accept the later clusters without asking."),
       OptionSpec("--administrator", "NAME", "The new cluster's only administrators, comma-separated."),
       OptionSpec(
@@ -173,6 +176,7 @@ enum RestoreCommand {
     var restoring = restoring
     restoring.undoRows = undone.add
     restoring.undoRequest = undone.add
+    restoring.laterRows = undone.protections.rows
 
     let begun = Clock.now()
     let outcome = try restoring.run(in: directory)
@@ -208,6 +212,7 @@ enum RestoreCommand {
     restoring.points = try points(invocation)
     restoring.writer = invocation.text("--writer")
     restoring.leftOut = words("--without", invocation)
+    restoring.trustsIsolated = Set(words("--with", invocation) + words("--writer", invocation)).contains
     restoring.administrators = try people("--administrator", invocation)
     restoring.distrusted = try people("--distrust", invocation)
     if let both = restoring.administrators.first(where: restoring.distrusted.contains) {

@@ -72,10 +72,11 @@ struct RestoreReport {
       lines.append(
         "\(report.keyspace) is not restored and starts empty. Its earlier requests would run again if retried")
     }
-    lines += Set(undone.erased.values).sorted().map {
-      "the erasure of \($0) is undone: run 'quartet patient erase' again"
+    lines += undone.protections.erased.map {
+      "the erasure of \($0) is undone, so the record is restricted until somebody decides: "
+        + "run 'quartet patient erase' again, or lift the restriction"
     }
-    lines += undone.holds.values.map { "a legal hold on \($0) is undone: run 'quartet patient hold' again" }.sorted()
+    lines += undone.protections.notes
     if undone.unreadable > 0 {
       lines.append(
         "\(undone.unreadable) undone requests cannot be decrypted with the key file, so they are listed as 'unreadable'. "

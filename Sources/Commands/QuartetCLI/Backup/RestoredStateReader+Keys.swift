@@ -18,4 +18,20 @@ extension RestoredStateReader {
     }
     return misfits
   }
+
+  /// Returns a message for each retired data key that the file lacks, although the repository can restore to a time when
+  /// that key was in use.
+  func missingRetiredKeys(of file: IndexKeyFile, _ repository: BackupRepository) throws -> [String] {
+    guard let path = file.path else { return [] }
+    var missing: Set<String> = []
+    for nation in Nation.allCases {
+      let oldest: Revision = repository.oldestRevision(of: "\(nation)")
+      for row in try rows(in: Keys.retiredKeys, of: "\(nation)") where row.createRevision > oldest {
+        missing.formUnion([file.keys.missingKey(retiredBy: row, in: nation)].compactMap(\.self))
+      }
+    }
+    return missing.sorted().map {
+      "the key file '\(path)' lacks the retired data key \($0), which earlier recovery points need: use all-keys.json"
+    }
+  }
 }

@@ -1,7 +1,6 @@
 import QuartetBase
 import QuartetEncounters
 import QuartetModel
-import QuartetRetention
 
 /// Counts the requests that ran after a restore's recovery point, and adds them to `undone.csv`.
 final class UndoneRequestCounter {
@@ -13,17 +12,14 @@ final class UndoneRequestCounter {
 
   /// The number of undone requests whose record cannot be decrypted. Their lines in the list lack most details.
   private(set) var unreadable: Int = 0
-  /// The patients who were erased after the recovery point, by the key of the erasure's request record. The restore
-  /// brings their data back. An erasure that was reverted is not among them.
-  private(set) var erased: [Key: String] = [:]
-  /// The legal holds that were placed after the recovery point, and not released.
-  private(set) var holds: [Key: ResourceAddress] = [:]
+  let protections: LaterProtections
   private let keys: IndexKeys
   private let hasKeyFile: Bool
 
   init(list: UndoneRequestsFile?, keys: IndexKeyFile? = nil) {
     self.list = list
     self.keys = keys?.keys ?? .development
+    protections = LaterProtections(keys: self.keys)
     hasKeyFile = keys?.path != nil
   }
 
@@ -38,17 +34,17 @@ final class UndoneRequestCounter {
   /// does not run it again.
   func add(_ keyspace: String, _ stored: [StateRow]) throws -> (key: Key, value: Value)? {
     guard let nation = Nation(keyspace) else {
-      for row in stored { holds[row.key] = row.value == nil ? nil : LegalHoldStore.patient(heldBy: row.key) }
+      protections.add(systemRows: stored)
       return nil
     }
-    // Reverting an erasure deletes its request record.
-    for row in stored where row.value == nil { erased[row.key] = nil }
     var rows = stored
     for (place, row) in stored.enumerated() {
       rows[place].value = row.value.map { opened($0, at: row.key, of: nation) }
     }
     try list?.keepDetails(rows, of: nation)
-    guard let operation = UndoneOperation(rows, in: nation) else { return nil }
+    let found: UndoneOperation? = UndoneOperation(rows, in: nation)
+    protections.add(rows, of: found, in: nation)
+    guard let operation = found else { return nil }
 
     if operation.name == UndoneOperation.unreadableName {
       guard hasKeyFile else {
@@ -60,7 +56,6 @@ final class UndoneRequestCounter {
       unreadable += 1
     }
     requests += 1
-    erased[Keys.request(operation.request)] = operation.erased
     for effect in operation.effects { effects[effect, default: 0] += 1 }
     try list?.add(operation, in: nation, firstRow: rows[0])
     guard let (key, marker) = operation.marker else { return nil }

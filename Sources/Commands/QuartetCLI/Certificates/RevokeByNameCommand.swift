@@ -38,7 +38,13 @@ enum RevokeByNameCommand {
           ?? .deletion(.revokedName(name))
       ]
     }
-    let approval: RulesChange = invocation.has("--undo") || successor != nil ? .addition(edit) : .removal(edit)
+    // Sparing one key of a name that is not revoked yet only removes access, so it needs no master rules.
+    var mayAdd: Bool = invocation.has("--undo")
+    if successor != nil, !mayAdd {
+      mayAdd = try invocation.masterRules() != nil
+      if !mayAdd { mayAdd = try await invocation.controlRows().revokedNames[name] != nil }
+    }
+    let approval: RulesChange = mayAdd ? .addition(edit) : .removal(edit)
     return try await invocation.withClient(approving: approval) { client, cluster in
       let editor = try await ControlEditor(client)
       let old = editor.rows.revokedNames[name]

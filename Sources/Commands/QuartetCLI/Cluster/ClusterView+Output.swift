@@ -10,7 +10,7 @@ extension ClusterView {
   var text: String {
     var lines = [verdict, nextStep].compactMap(\.self) + [""]
     lines += [summary, "Writes survive the loss of: \(marginLine)"] + goalLines + placementLines + supplierLines
-    lines += drainLines + spaceLines + backupLines + [""]
+    lines += drainLines + spaceLines + backupLines + postureLines + [""]
     let warnings = warnings
     if !warnings.isEmpty { lines += ["Warnings:"] + warnings.map { "  \($0)" } + [""] }
     if !changes.isEmpty { lines += ["Membership change in progress:"] + changes.map { "  \($0)" } + [""] }
@@ -102,6 +102,7 @@ extension ClusterView {
       "goals": .array(rows.goals.map { ["goal": .string($0.word), "met": .bool(meets($0))] }),
       "suppliers": suppliersJSON,
       "drains": drainsJSON,
+      "posture": .array(postureLines.map { .string($0) }),
       "warnings": .array(warnings.map { .string($0) }),
       "nodes": .array(nodes.map { json($0) }),
       "keyspaces": .array(keyspaces.map { json($0) }),

@@ -40,12 +40,12 @@ enum StatusCommand {
       if let own = try? invocation.credentials()?.context {
         view.ownChain = own.roots.holder(of: own.chain)?.chain.map(\.validity) ?? []
       }
-      // Check whether the cluster uses the public development keys. Skip a `quartet dev` cluster, which is meant to use
-      // them and is the only kind with process ids in its file. Also skip unless the caller is a person: a monitor's
+      // Check the keys to which the nations are bound. Skip a `quartet dev` cluster, which is meant to use the public
+      // ones and is the only kind with process ids in its file. Also skip unless the caller is a person: a monitor's
       // certificate may lack permission for the check, and each refusal would raise an alert.
       let isPerson = (try? invocation.credentials())?.name.principal.kind == .person
       if isPerson, view.isAnswered, cluster.nodes.allSatisfy({ $0.pid == 0 }) {
-        view.keyWarning = await developmentKeyWarning(client)
+        view.keyWarnings = await KeyBindings(client).warnings
       }
       let isBrief = console.outputIsTerminal && !invocation.has("--verbose")
       let text = isBrief ? StatusScreen(view: view).lines.page : view.text
@@ -61,24 +61,6 @@ enum StatusCommand {
       }
       try await Task.sleep(nanoseconds: 1_000_000_000)
     }
-  }
-
-  /// Returns a warning if any nation's stored key fingerprint is that of the development keys. Fingerprints do not
-  /// change, so a stale read is enough. A caller without permission to read them gets no warning.
-  private static func developmentKeyWarning(_ client: QuartetClient) async -> String? {
-    let reads: [Task<Bool, Never>] = Nation.allCases.map { nation in
-      Task {
-        let keyspace = client.keyspace("\(nation)").stale(maxAge: AbsenceWatch.staleAgeMax)
-        guard let seal = try? await keyspace.get(IndexKeys.sealKey).staleValue?.value else { return false }
-        return IndexKeys.isDevelopmentSeal(seal, of: nation)
-      }
-    }
-    var names: [String] = []
-    for (nation, read) in zip(Nation.allCases, reads) where await read.value { names.append("\(nation)") }
-    guard !names.isEmpty else { return nil }
-    return
-      "the encounters of \(names.joined(separator: ", ")) use the public development keys: "
-      + IndexKeys.developmentAdvice
   }
 }
 

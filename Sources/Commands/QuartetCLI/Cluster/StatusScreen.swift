@@ -27,7 +27,9 @@ struct StatusScreen {
   /// truncated, so that it does not hide all the others.
   private func notes(within room: Int) -> (lines: [String], omitted: Int) {
     let urgent: [String] = (view.writesPossible ? [] : [view.summary]) + view.warnings
-    let others: [[String]] = [view.snapshotLines, view.changes, view.drainLines, view.placementLines, view.backupLines]
+    let others: [[String]] = [
+      view.snapshotLines, view.changes, view.drainLines, view.placementLines, view.backupLines, view.postureLines,
+    ]
     let all: [String] = urgent + others.joined()
     var lines: [String] = []
     for (index, note) in all.enumerated() {

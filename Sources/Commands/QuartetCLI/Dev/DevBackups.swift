@@ -2,6 +2,7 @@ import QuartetBackup
 import QuartetBase
 import QuartetNetwork
 import QuartetRestore
+import QuartetStorage
 import QuartetSystem
 import QuartetTopology
 
@@ -27,6 +28,12 @@ struct DevBackups: Sendable {
     {
       throw CommandFailure.badData(
         "'\(restored)' has no \(missing): name the directory that 'quartet restore --into' has made")
+    }
+  }
+
+  var restoredHasHadTLS: Bool {
+    get throws {
+      try restored.map { try RestoredStateFile.hasHadTLS(RestoreJob.keyspaces, in: $0, files: PosixFiles()) } ?? false
     }
   }
 

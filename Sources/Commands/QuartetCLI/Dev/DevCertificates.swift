@@ -18,6 +18,20 @@ struct DevCertificates {
   /// The service certificate that the `quartet serve` processes use.
   var server: TLSFiles { folder(Self.administrators, "serve", .service).files }
 
+  /// Issues a certificate in the name of a restored cluster's administrator. Only this cluster trusts its root.
+  func issue(toAdministrator name: Principal) throws -> TLSFiles {
+    let place: String = "\(directory)/restored"
+    try LocalFiles.remove(place)
+    let authority: CertificateFolder = CertificateFolder(place, stem: "authority")
+    var issuing: CertificateFolderIssuer = CertificateFolderIssuer(into: authority)
+    issuing.allowsAnyName = true
+    try issuing.authority(of: name.supplier, ofAdministrators: true, by: CertificateFolder(directory, stem: "root"))
+    let person: CertificateFolder = CertificateFolder("\(place)/person", stem: "person")
+    try CertificateFolderIssuer(into: person).holder(
+      .person, String(name.description.split(separator: "/")[2]), by: authority)
+    return person.files
+  }
+
   private func folder(_ supplier: String, _ name: String, _ kind: TLSName.Kind) -> CertificateFolder {
     CertificateFolder("\(directory)/\(TLSName.label(ofSupplier: supplier))/\(name)", stem: kind.rawValue)
   }

@@ -77,6 +77,7 @@ final class DevCluster {
     for position in children.indices { try start(position) }
     try publish()
     defer { servers.killAll() }
+    try DevAccess(plan, console: console)?.startRules()
     try servers.start(beside: file.nodes, executable: executable)
     try publish()
     let startup = DevStartup(plan: plan, nodes: file.nodes, console: console, dead: dead)

@@ -39,12 +39,12 @@ enum DevCommands {
       OptionSpec("--topology", "FILE", "Run the nodes of this topology file."),
       OptionSpec("--tls", nil, "Use TLS, with certificates generated in DIR/tls. --fresh keeps their keys."),
       OptionSpec("--backup", "REPO", "Two nodes write backups there. The private key is left as DIR/backup.key."),
-      OptionSpec("--restored", "DIR", "Start from the output of 'quartet restore', and load no encounters."),
+      OptionSpec("--restored", "DIR", "Start from the output of 'quartet restore', with TLS if its cluster had that."),
       OptionSpec(
         "--etcd-keyspace", "NATION", "Serve this nation's keyspace at /v3 too, for etcd's clients such as Patroni.",
         .word(Nation.allCases.map(\.description))),
       OptionSpec("--encrypt", nil, "Encrypt the encounters with a publicly known key, or that of --index-keys."),
-      OptionSpec("--guard-restricted", nil, "Require a break-glass reason to serve a restricted patient's record."),
+      ServeCommand.guardOption,
       IndexKeyFile.option,
       OptionSpec("--supplier", "NAME", "With kill and restart: all nodes of this supplier."),
       OptionSpec("--cluster", "FILE", "With kill, restart and stop: the cluster.json of the target cluster."),
@@ -119,6 +119,7 @@ enum DevCommands {
         "'quartet dev' is already running in '\(layout.directory)'; "
           + "stop it with 'quartet dev stop\(clusterWords(layout))'")
     }
+    try layout.requireOwnFiles(for: plan.topology.cluster.nodes.map(\.id.name))
     let previous = (try? LocalFiles.contents(of: layout.clusterFile)).flatMap { try? ClusterFile(parsing: $0) }
     for node in previous?.nodes ?? [] where ProcessTable.isNode(node.pid, configuration: layout.settings(node.name)) {
       throw CommandFailure(
@@ -184,6 +185,7 @@ enum DevCommands {
       document.setMember("cluster_file", to: .string(plan.layout.clusterFile))
       document.setMember("encounters", to: .integer(summary.encounters))
       document.setMember("keyspaces", to: .array(summary.keyspaces.map { .string($0) }))
+      document.setMember("token", to: summary.token.map { .string($0) })
       document.setMember("took_ms", to: .integer(summary.took.milliseconds))
       invocation.console.json(document)
     } else {
@@ -213,7 +215,11 @@ enum DevCommands {
       let service = hasCalls ? DevCalls.serviceCode : SyntheticEncounters.receivingService(of: .england)
       lines += ["", "The cluster page: http://\(server)/cluster"]
       lines += ["The dispatch board: http://\(server)/board#england/\(service)", "FHIR: http://\(server)/fhir/R4/metadata"]
-      if file.tls != nil { lines.append("All three ask for a token: quartet token create desk --role dispatch --serve") }
+      if let token = summary.token {
+        lines.append("Sign in with this token, which lasts a day: \(token)")
+      } else if file.tls != nil {
+        lines.append("All three ask for a token: quartet token create desk --role dispatch --supplier care")
+      }
     }
     lines += ["", "Try next, from another shell:"]
     // The tour is short because the shell finds the program and the cluster by itself.

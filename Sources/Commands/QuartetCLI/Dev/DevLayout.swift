@@ -10,6 +10,7 @@ struct DevLayout: Hashable, Sendable {
   let directory: String
 
   var clusterFile: String { "\(directory)/cluster.json" }
+  var rulesFile: String { "\(directory)/cluster.rules.json" }
   var socket: String { "\(directory)/dev.sock" }
   func settings(_ node: String) -> String { "\(directory)/\(node).conf" }
   func log(_ node: String) -> String { "\(directory)/\(node).log" }
@@ -27,6 +28,23 @@ struct DevLayout: Hashable, Sendable {
   /// What the settings files that dev writes begin with; what has no such file beside it is not dev's to remove.
   static let mark = "# Settings of node "
 
+  /// Whether dev wrote the node's settings. Those of `cluster settings` have the same mark, but name a machine's files.
+  private func isOwn(_ node: String) -> Bool {
+    let text: String = (try? LocalFiles.text(of: settings(node))) ?? ""
+    return text.hasPrefix(Self.mark) && !text.contains("/etc/quartet/tls/")
+  }
+
+  /// Throws if starting these nodes would replace or remove a file that dev did not make, such as the cluster file of
+  /// a production cluster.
+  func requireOwnFiles(for nodes: [String]) throws(CommandFailure) {
+    let listed = (try? ClusterFile(parsing: try LocalFiles.contents(of: clusterFile)))?.nodes.map(\.name)
+    let hasOwnCluster: Bool = listed?.allSatisfy(isOwn) ?? nodes.contains(where: isOwn)
+    let others: [String] =
+      (hasOwnCluster ? [] : [clusterFile, rulesFile]) + nodes.filter { !isOwn($0) }.map(settings)
+    guard let path = others.first(where: LocalFiles.exists) else { return }
+    throw .usage("'quartet dev' did not make '\(path)', and leaves it alone: choose another directory with --data")
+  }
+
   /// Removes what dev made, and nothing else.
   /// - Returns: the names of the nodes whose data is gone.
   func removeAll() throws(FileProblem) -> [String] {
@@ -34,8 +52,7 @@ struct DevLayout: Hashable, Sendable {
     var removed: [String] = []
     for name in try LocalFiles.names(in: directory) where name.hasSuffix(".conf") {
       let node = String(name.dropLast(5))
-      let content = try LocalFiles.contents(of: "\(directory)/\(name)")
-      guard NodeID(node) != nil, content.starts(with: Self.mark.utf8) else { continue }
+      guard NodeID(node) != nil, isOwn(node) else { continue }
       try LocalFiles.remove(data(node))
       try LocalFiles.remove(log(node))
       try LocalFiles.remove(serveLog(node))
@@ -43,6 +60,8 @@ struct DevLayout: Hashable, Sendable {
       removed.append(node)
     }
     try LocalFiles.remove(clusterFile)
+    try LocalFiles.remove(rulesFile)
+    try LocalFiles.remove(ServeCommand.defaultStateDirectory(beside: clusterFile))
     try LocalFiles.remove(socket)
     return removed
   }
@@ -68,7 +87,6 @@ struct DevPlan: Sendable {
   /// The path of their file from the root. Nil for the development keys.
   var indexKeysFile: String?
   var encrypts: Bool
-  var guardsRestricted: Bool
 
   private static let five: [(name: String, nation: Nation, supplier: String)] = [
     ("england-1", .england, "A"), ("england-2", .england, "A"), ("scotland-1", .scotland, "B"),
@@ -86,14 +104,6 @@ struct DevPlan: Sendable {
     callsPerMinute = try invocation.integer("--calls", in: 0...1_000) ?? 0
     isFresh = invocation.has("--fresh")
     usesPowerLoss = invocation.has("--power-loss-vfs")
-    let keyFile = try IndexKeyFile(invocation)
-    indexKeys = keyFile.keys
-    indexKeysFile = try keyFile.path.map(LocalFiles.absolute)
-    encrypts = invocation.has("--encrypt")
-    guardsRestricted = invocation.has("--guard-restricted")
-    if encrypts, indexKeys.data.newestKeyID == nil {
-      throw CommandFailure.usage("--encrypt needs a key in the key file's 'data'; see 'quartet help index-keys'")
-    }
     let basePort = try invocation.integer("--base-port", in: 1...65_000 as ClosedRange<Int>)
     let nodes = try invocation.choice("--nodes", of: ["5", "7"], default: "5")
     if let notation = invocation.text("--data").flatMap(TypedText.shellNotation) {
@@ -126,7 +136,17 @@ struct DevPlan: Sendable {
     }
     layout = DevLayout(directory: directory)
     backups = try DevBackups(invocation, layout)
-    certificates = invocation.has("--tls") ? DevCertificates(layout) : nil
+    // Data that has had TLS never runs without it.
+    let earlier = isFresh ? nil : try? ClusterFile(parsing: try LocalFiles.contents(of: layout.clusterFile))
+    let usesTLS = try invocation.has("--tls") || earlier?.tls != nil || backups.restoredHasHadTLS
+    certificates = usesTLS ? DevCertificates(layout) : nil
+    let keyFile = try IndexKeyFile(invocation, isSecret: usesTLS)
+    indexKeys = keyFile.keys
+    indexKeysFile = try keyFile.path.map(LocalFiles.absolute)
+    encrypts = invocation.has("--encrypt")
+    if encrypts, indexKeys.data.newestKeyID == nil {
+      throw CommandFailure.usage("--encrypt needs a key in the key file's 'data'; see 'quartet help index-keys'")
+    }
     let text = Self.text(
       description, data: directory, basePort: invocation.has("--topology") ? basePort : basePort ?? 7_400,
       etcdKeyspace: etcdKeyspace)

@@ -39,7 +39,6 @@ struct DevServers {
         if let address = other.serve { words += ["--other-server", "\(other.supplier)=http://\(address)"] }
       }
       if let path = plan.indexKeysFile { words += ["--index-keys", path] }
-      if plan.guardsRestricted { words.append("--guard-restricted") }
       if let files = plan.certificates?.server { words += ["--tls-certificate", files.certificate] }
       processes[node.name] = try ChildProcess.spawn(
         executable, words, log: plan.layout.serveLog(node.name), isDetached: false)
@@ -68,7 +67,7 @@ struct DevServers {
     }
   }
 
-  /// Kills all servers with SIGKILL. They keep no state on disk.
+  /// Kills all servers with SIGKILL. Their access log entries stay on disk for the next start.
   mutating func killAll() {
     for pid in processes.values { Glibc.kill(pid, SIGKILL) }
     for pid in processes.values { _ = ChildProcess.wait(pid) }

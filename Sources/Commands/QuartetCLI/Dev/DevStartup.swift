@@ -23,6 +23,8 @@ struct DevStartup: Sendable {
     var wanted: Int
     var keyspaces: [String]
     var took: Interval
+    /// The secret of a token for a restored cluster with TLS.
+    var token: String?
   }
 
   /// The nodes whose processes have ended: nobody waits for them.
@@ -49,8 +51,12 @@ struct DevStartup: Sendable {
       options: QuartetClient.Options(name: "quartet dev", timeout: .seconds(10), tls: plan.certificates?.person))
     defer { client.close() }
     try await found(client)
+    let token = try await DevAccess(plan, console: console)?.grant(client, at: nodes, timeout: Self.leaderTimeout)
     let keyspaces = try await waitForLeaders(client)
     try await place(client)
+    if plan.certificates != nil, plan.indexKeysFile != nil {
+      _ = try await EncounterStore(client, secrets: plan.indexKeys).sealIndexKeys(timeout: Self.leaderTimeout)
+    }
     if plan.encrypts {
       _ = try await EncounterStore(client, secrets: plan.indexKeys).encrypt(timeout: .seconds(30))
       console.progress("the encounters are encrypted", isMilestone: true)
@@ -58,7 +64,7 @@ struct DevStartup: Sendable {
     async let calls: Void = DevCalls(console: console).run(
       perMinute: plan.callsPerMinute, in: EncounterStore(client, secrets: plan.indexKeys))
     try await load(client) { count in
-      ready(Summary(encounters: count, wanted: plan.encounters, keyspaces: keyspaces, took: Clock.now() - begun))
+      ready(Summary(encounters: count, wanted: plan.encounters, keyspaces: keyspaces, took: Clock.now() - begun, token: token))
     }
     await calls
   }

@@ -1,8 +1,8 @@
 import QuartetBase
 import QuartetEncounters
 import Glibc
+import QuartetNetwork
 import QuartetOperating
-import QuartetSystem
 
 /// The secret keys of indexes, out of a file that whoever runs the services keeps; see 'quartet help index-keys'.
 struct IndexKeyFile: Sendable {
@@ -30,7 +30,8 @@ struct IndexKeyFile: Sendable {
 
   /// The keys for a command that connects to a cluster. With TLS, the public development keys must be asked for by name.
   init(_ invocation: Invocation, cluster: ClusterFile?, usesTLS: Bool) throws(CommandFailure) {
-    try self.init(invocation)
+    try self.init(invocation, isSecret: usesTLS)
+    if usesTLS, let path, !keys.data.isStated { throw .badData("\(path) \(IndexKeys.missingDataText)") }
     guard usesTLS, !isNamed, cluster?.usesDevelopmentKeys != true else { return }
     throw .usage(
       "a cluster with TLS needs its key file: give --index-keys FILE, or set $\(IndexKeys.variable). "
@@ -38,7 +39,8 @@ struct IndexKeyFile: Sendable {
   }
 
   /// The keys for work on local files, which sends nothing to a cluster.
-  init(_ invocation: Invocation) throws(CommandFailure) {
+  /// - Parameter isSecret: whether to refuse a file that other users can read.
+  init(_ invocation: Invocation, isSecret: Bool = true) throws(CommandFailure) {
     let path = Self.path(in: invocation)
     self.path = path
     isNamed = Self.name(in: invocation) != nil
@@ -48,13 +50,11 @@ struct IndexKeyFile: Sendable {
     }
     // The keys can never be changed, so no limit that somebody forgot to set may let them into a dump.
     CoreDumps.forbid()
-    let bytes: [UInt8]
-    do {
-      bytes = try LocalFiles.contents(of: path)
-    } catch {
-      throw CommandFailure(error)
-    }
-    keys = try Self.read(bytes, path)
+    keys = try Self.read(try Self.contents(of: path, isSecret: isSecret), path)
+  }
+
+  static func contents(of path: String, isSecret: Bool) throws(CommandFailure) -> [UInt8] {
+    do { return try SmallFileContents(path, isSecret: isSecret).bytes } catch { throw .badData("\(error)") }
   }
 
   /// Nothing of the file is repeated in an error.

@@ -147,6 +147,7 @@ struct FHIRExport {
     let warn = invocation.damageWarning()
     let store = EncounterStore(secrets: keys, keyspace: keyspace).reportingDamage(to: warn)
     exporter.otherKeyspace = { store.store(of: $0) }
+    if self.revision != .zero { exporter.erasureKeys = keys }
     var unchecked: [String] = []
     exporter.onUnchecked = { unchecked.append($0) }
     var isWhole = true

@@ -115,7 +115,7 @@ enum HelpCommand {
     "previous", "row" are null where there is none.
 
       cluster status    {"summary", "cluster", "margin", "writes_possible", "goals": […], "warnings": […],
-                        "suppliers": […], "nodes": […], "keyspaces": […],
+                        "posture": […], "suppliers": […], "nodes": […], "keyspaces": […],
                         "drains": [{"kind", "name", "nodes": […], "by", "at", "undo"}]}
       cluster callers   {"callers": [{"name", "keyspace", "used", "share", "refused", "met": […]}],
                         "untold": […]}; "used" and "share" have "bytes", "sessions", "leases",
@@ -212,18 +212,18 @@ enum HelpCommand {
 
       {"england": "…", "scotland": "…", "wales": "…", "northern-ireland": "…", "demographics": "…", "data": ["…"]}
 
-    Each key is 64 to 128 hexadecimal digits, as 'openssl rand -hex 32' prints, and all must differ. Protect the file like
-    a password, and keep a copy elsewhere. Without a file, a cluster without TLS uses the public development keys. With TLS,
-    ask for them with '--index-keys development'.
+    Each key is 64 to 128 hexadecimal digits, as 'openssl rand -hex 32' prints, and all must differ. With TLS, the file
+    is refused if other users can read it. Keep a copy elsewhere. Without a file, a cluster without TLS uses the
+    public development keys. With TLS, ask for them with '--index-keys development'.
 
     The first five are the index keys. Names and NHS, CHI or H&C numbers are indexed by keyed hashes
-    (HMAC-SHA-256), so row keys do not reveal them. 'quartet encounters seal' binds each keyspace to them.
-    Without it, the first operation in a keyspace does. Other keys are then refused with code wrong-index-keys. To change
-    them, export everything and import it into a new cluster.
+    (HMAC-SHA-256), so row keys do not reveal them. 'quartet cluster init' or 'quartet encounters seal' binds each
+    keyspace to them. Without TLS, so does the first operation. Other keys are then refused with code wrong-index-keys.
+    To change them, export everything and import it into a new cluster.
 
     "data" lists the keys that encrypt every value, the oldest first. A lost data key loses the data and its backups. If the
-    list begins with "clear", plaintext values are accepted too, and a new cluster stays unencrypted. A file without "data"
-    means ["clear"]. 'quartet encounters encrypt' re-encrypts the data with the last key.
+    list begins with "clear", plaintext values are accepted too, and a new cluster stays unencrypted. With TLS, a file
+    without "data" is refused. 'quartet encounters encrypt' re-encrypts the data with the last key.
 
     """
 }

@@ -1,5 +1,6 @@
 import QuartetEncounters
 import QuartetClient
+import QuartetModel
 
 /// `quartet kv …`: what the commands take. What they do stands in ``KVReads`` and ``KVWrites``.
 enum KVCommands {

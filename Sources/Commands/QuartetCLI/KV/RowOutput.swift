@@ -111,7 +111,8 @@ extension Invocation {
 
   /// Returns nil unless keys are named. Scripts about plain keys must not fail for a file that the environment names.
   func cipher(of keyspace: String) throws(CommandFailure) -> RowCipher? {
-    let file = has("--index-keys") ? try IndexKeyFile(self) : try? IndexKeyFile(self)
+    func read() throws(CommandFailure) -> IndexKeyFile { try IndexKeyFile(self, isSecret: (try? credentials()) != nil) }
+    let file = has("--index-keys") ? try read() : try? read()
     guard let file, file.isNamed, let nation = Nation(keyspace) else { return nil }
     return RowCipher(file.keys, of: nation)
   }

@@ -28,8 +28,17 @@ enum SettingsCommand {
         key = "/etc/quartet/tls/node.key"
 
         """
+      let deployment = file.deployment
+      if let directory = NodeID(invocation.required(0).lowercased()).flatMap({ deployment.backups[$0] }) {
+        text += "\n[backup]\ndirectory = \(SettingsValue.text(directory))\ncertificate = \"/etc/quartet/backup.pem\"\n"
+      }
       if invocation.isJSON {
-        invocation.console.json(["settings": .string(text)])
+        invocation.console.json([
+          "settings": .string(text), "domain": deployment.domain.map { .string($0) } ?? .null,
+          "administrators": .array(deployment.administrators.map { .string($0) }),
+          "servers": .array(deployment.servers.map { .string($0) }),
+          "monitor": deployment.monitor.map { .string($0) } ?? .null,
+        ])
       } else {
         invocation.console.write(text)
       }

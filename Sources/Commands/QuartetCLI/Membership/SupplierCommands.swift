@@ -238,6 +238,7 @@ enum SupplierCommands {
       json.setMember("margin", to: .string(readmission.verdict.margin))
       let losses = try readmission.verdict.accepted(invocation.text("--accept-loss-of") ?? "")
       guard !invocation.has("--plan") else { return finish(json, nil, invocation) }
+      try invocation.requireMasterRules()
       // The file changes first, because the nodes may lead as soon as they vote.
       list?.readmit()
       try await readmission.run(accepting: losses, timeout: try invocation.timeout()) { invocation.console.say($0) }

@@ -16,12 +16,12 @@ enum ServeCommand {
     "serve", "Serve FHIR R4 and the dispatch board over HTTP",
     discussion: """
       FHIR is at /fhir/R4, and /fhir/R4/metadata says what is served. The board is at /board, and a live picture of \
-      the cluster at /cluster. The process stores nothing on disk, and you can run several. Access log records wait \
-      in its memory until written. Monitor it at /livez, /readyz and /metrics. Every second, it reloads its \
+      the cluster at /cluster. You can run several. Access log entries wait in the state \
+      directory, encrypted, until the cluster has stored them. Monitor it at /livez, /readyz and /metrics. Every second, it reloads its \
       certificates, its key file, its rules file and the cluster file's refused suppliers. SIGTERM or Ctrl-C stops it.
 
-      If the cluster has TLS, this process needs a service's certificate with the role 'serve'. Callers then present a \
-      certificate or a token, and their own roles apply. To listen on an address other than loopback, it also needs \
+      If the cluster has TLS, this process needs a rules file, and a service's certificate with the role 'serve'. \
+      Callers then present a certificate or a token, and their own roles apply. To listen on an address other than loopback, it also needs \
       --http-certificate and a key file (--index-keys), because the default keys are public. Here --cluster must be \
       a file, so that the server can start while any one node is down.
       """,
@@ -38,8 +38,10 @@ enum ServeCommand {
         .word(["1.2", "1.3"])),
       otherServer,
       OptionSpec("--oidc", "FILE", "Accept OpenID Connect sign-ins by these settings. It is reloaded when it changes."),
-      OptionSpec("--rules", "FILE", "Allow only what both the cluster and this file do; see 'quartet help rules'."),
-      OptionSpec("--guard-restricted", nil, "Require a reason in X-Break-Glass to show a restricted patient's record."),
+      OptionSpec(
+        "--rules", "FILE", "The rules file; see 'quartet help rules'. Default: the one beside the cluster file."),
+      OptionSpec("--state", "DIR", "The state directory. Default: $STATE_DIRECTORY, or beside the cluster file."),
+      guardOption,
       OptionSpec("--prefer-node", "NAME", "The node to read from first."),
       OptionSpec("--timeout", "TIME", "How long a request may wait for the cluster. Default 5s.", .duration),
       OptionSpec("--log-format", "FORMAT", "text or json. Default text.", .word(["text", "json"])),
@@ -55,6 +57,9 @@ enum ServeCommand {
     ],
     action: .blocking { try run($0) })
 
+  static let guardOption = OptionSpec(
+    "--guard-restricted", nil, "States the default: a restricted patient's record needs a break-glass reason.")
+
   private static var otherServer: OptionSpec {
     var option = OptionSpec(
       "--other-server", "[SUPPLIER=]URL",
@@ -68,13 +73,18 @@ enum ServeCommand {
   private static func run(_ invocation: Invocation) throws -> ExitCode {
     let found = try invocation.findCluster()
     let own = try invocation.tlsFiles(for: found).map { try TLSCredentials($0) }
+    if let own { try requireProtections(invocation, found, as: own.name.principal) }
     var settings = try settings(invocation, cluster: found.cluster, hasTLS: own != nil)
     settings.name = own?.name.principal
     settings.credentials = own
     if own == nil, let option = ["--oidc", "--rules"].first(where: invocation.has) {
       throw CommandFailure.usage("\(option) needs a cluster with TLS: see 'quartet help tls'")
     }
-    settings.rules = try invocation.text("--rules").map(MasterRules.read)
+    let rulesPath: String? = own == nil ? nil : try rulesFile(invocation, found)
+    settings.rules = try rulesPath.map(MasterRules.read)
+    settings.journalDirectory =
+      invocation.text("--state") ?? getenv("STATE_DIRECTORY").map { String(cString: $0) }
+      ?? defaultStateDirectory(beside: found.path)
     let openID: OpenIDFiles? = try invocation.text("--oidc").map {
       try OpenIDFiles($0, hasOtherServers: !settings.otherServers.isEmpty)
     }
@@ -113,8 +123,9 @@ enum ServeCommand {
       throw CommandFailure(
         .notApplied, "portBusy", "cannot listen at \(settings.address): \(error). Choose another --listen address")
     }
-    try ServerFileReloader(server, settings, invocation, found, client, https: https, openID: openID, log: log)
-      .keepReloading()
+    try ServerFileReloader(
+      server, settings, invocation, found, client, rulesPath: rulesPath, https: https, openID: openID, log: log
+    ).keepReloading()
     let url = settings.url ?? "\(settings.https == nil ? "http" : "https")://\(address)"
     _ = invocation.report(
       ["fhir": .string("\(url)/fhir/R4"), "board": .string("\(url)/board"), "cluster": .string("\(url)/cluster")],
@@ -135,6 +146,44 @@ enum ServeCommand {
     // wait.
     _ = signals.wait()
     return .ok
+  }
+
+  static func defaultStateDirectory(beside clusterFile: String) -> String {
+    "\(LocalFiles.directory(of: clusterFile))/serve-state"
+  }
+
+  /// Throws if a server with TLS lacks its own certificate, the rules file or a usable key file. The error names all.
+  private static func requireProtections(_ invocation: Invocation, _ found: ClusterDiscovery.Found, as name: Principal)
+    throws(CommandFailure)
+  {
+    var failures: [CommandFailure] = []
+    if name.kind != .service {
+      failures.append(
+        .usage(
+          "a server needs its own certificate, or its callers would act as \(name). Make one with 'quartet cert "
+            + "service', grant it the role serve, and give it with --tls-certificate"))
+    }
+    do { _ = try rulesFile(invocation, found) } catch { failures.append(error) }
+    // A pipe can be read only once.
+    if IndexKeyFile.path(in: invocation).map(ServerFileReloader.isRegularFile) != false {
+      do { _ = try IndexKeyFile(invocation, cluster: found.cluster, usesTLS: true) } catch { failures.append(error) }
+    }
+    guard var failure = failures.first else { return }
+    failure.message = failures.map(\.message).joined(separator: "\n")
+    throw failure
+  }
+
+  private static func rulesFile(_ invocation: Invocation, _ found: ClusterDiscovery.Found) throws(CommandFailure)
+    -> String
+  {
+    if let path = invocation.text("--rules") { return path }
+    let beside = MasterRules(beside: found, console: invocation.console)
+    guard beside.exists else {
+      throw .usage(
+        "a server needs the rules file, or a compromised node could grant itself access. There is none at "
+          + "'\(beside.path)': give --rules FILE. If there is no master copy either, run 'quartet rules export'")
+    }
+    return beside.path
   }
 
   /// Returns the JSON for the `/cluster` web page. It reuses the verdict of `cluster status`, so the two cannot
@@ -203,7 +252,6 @@ enum ServeCommand {
     }
     var settings = FHIRServer.Settings(address: address)
     let hasHTTPS = invocation.has("--http-certificate")
-    settings.guardsRestricted = invocation.has("--guard-restricted")
     settings.timeout = try invocation.interval("--timeout") ?? settings.timeout
     guard hasHTTPS == invocation.has("--http-key") else {
       throw .usage("--http-certificate and --http-key must be given together")

@@ -30,12 +30,12 @@ struct ServerFileReloader: Sendable {
 
   init(
     _ server: FHIRServer, _ settings: FHIRServer.Settings, _ invocation: Invocation, _ found: ClusterDiscovery.Found,
-    _ client: QuartetClient, https: ServerHTTPS?, openID: OpenIDFiles?, log: LogWriter
+    _ client: QuartetClient, rulesPath: String?, https: ServerHTTPS?, openID: OpenIDFiles?, log: LogWriter
   ) {
     self.client = client
     clusterPath = settings.credentials != nil && Self.isRegularFile(found.path) ? found.path : nil
     refused = found.cluster.refused
-    rulesPath = invocation.text("--rules").flatMap { Self.isRegularFile($0) ? $0 : nil }
+    self.rulesPath = rulesPath.flatMap { Self.isRegularFile($0) ? $0 : nil }
     rules = settings.rules
     self.https = https
     self.openID = openID
@@ -126,7 +126,7 @@ struct ServerFileReloader: Sendable {
   private mutating func reloadKeys() -> [String] {
     guard let keyPath else { return [] }
     do {
-      let bytes = try LocalFiles.contents(of: keyPath)
+      let bytes = try IndexKeyFile.contents(of: keyPath, isSecret: settings.credentials != nil)
       let digest = Digest(of: bytes)
       guard digest != keysInUse else { return [] }
       let isComplete = try server.addKeys(of: try IndexKeyFile.read(bytes, keyPath))
@@ -150,7 +150,7 @@ struct ServerFileReloader: Sendable {
     return server.openIDWarnings
   }
 
-  private static func isRegularFile(_ path: String) -> Bool {
+  static func isRegularFile(_ path: String) -> Bool {
     var facts = stat()
     return stat(path, &facts) == 0 && facts.st_mode & S_IFMT == S_IFREG
   }

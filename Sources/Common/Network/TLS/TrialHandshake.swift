@@ -5,7 +5,10 @@ import CQuartetTLS
 /// OpenSSL loads keys with which no handshake can succeed, such as those on the curve secp256k1. Only a handshake shows
 /// that. Clients and servers sign with the same algorithms, so the result also holds for a client's key.
 enum TrialHandshake {
-  /// Throws if the context's key cannot complete a handshake. The certificate chain is not verified here.
+  /// The signatures that Chromium accepts. It cannot use a key on the curve P-521, nor an Ed25519 key.
+  private static let browserSignatures: String = "ECDSA+SHA256:ECDSA+SHA384:rsa_pss_rsae_sha256"
+
+  /// Throws if the context's key cannot complete a handshake with a browser. The chain is not verified here.
   static func run(against context: TLSContext) throws(TLSError) {
     let defaults: OpaquePointer = OpenSSL.allocated(SSL_CTX_new(TLS_client_method()))
     let client: OpaquePointer = OpenSSL.allocated(SSL_new(defaults))
@@ -16,6 +19,10 @@ enum TrialHandshake {
       SSL_CTX_free(defaults)
       ERR_clear_error()
     }
+    let isLimited: Bool = browserSignatures.withCString {
+      SSL_ctrl(client, SSL_CTRL_SET_SIGALGS_LIST, 0, UnsafeMutableRawPointer(mutating: $0)) == 1
+    }
+    try OpenSSL.require(isLimited, "TLS cannot be set up")
     // The context's callback expects a TLSSession, which this server does not have.
     SSL_set_msg_callback(server, nil)
     var clientEnd: OpaquePointer?
@@ -34,7 +41,7 @@ enum TrialHandshake {
     }
     guard SSL_is_init_finished(server) == 1 else {
       throw TLSError(
-        "TLS cannot use the key of \(context.chain[0].title): use a key on the curve P-256 or P-384, or an RSA key "
+        "browsers cannot use the key of \(context.chain[0].title): use a key on the curve P-256 or P-384, or an RSA key "
           + "(a trial handshake ended with '\(OpenSSL.takeError())')")
     }
   }

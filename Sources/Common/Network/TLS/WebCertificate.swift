@@ -11,7 +11,6 @@ package struct WebCertificate: Sendable {
       case usage
       case key
       case chain
-      case order
     }
 
     package let kind: Kind
@@ -51,8 +50,11 @@ package struct WebCertificate: Sendable {
 
   /// Returns a context that shows this certificate, and verifies callers' certificates against `roots`.
   package func context(trusting roots: TrustedRoots, acceptsTLS12: Bool = false) throws(TLSError) -> TLSContext {
-    try TLSContext(
-      roots: roots, chain: certificates, key: key, web: TLSContext.Web(path: chain.path, acceptsTLS12: acceptsTLS12))
+    // Each certificate must be followed by its issuer's, whatever the order in the file.
+    func place(_ one: Certificate) -> Int { chain.path.firstIndex { $0 === one } ?? .max }
+    let ordered: [Certificate] = certificates.sorted { place($0) < place($1) }
+    return try TLSContext(
+      roots: roots, chain: ordered, key: key, web: TLSContext.Web(path: chain.path, acceptsTLS12: acceptsTLS12))
   }
 
   /// Returns the reasons for which callers would refuse this certificate now.
@@ -76,10 +78,6 @@ package struct WebCertificate: Sendable {
     if lacksIssuer, certificates.dropFirst().contains(where: \.isAuthority) || leaf.isFromPublicAuthority {
       add(.chain, missingIssuer)
     }
-    let positions: [Int] = chain.path.compactMap { one in certificates.firstIndex { $0 === one } }
-    if positions != positions.sorted() {
-      add(.order, "'\(contents.path)' is in the wrong order: each certificate must be followed by its issuer's")
-    }
     do { try TrialHandshake.run(against: try context(trusting: TrustedRoots([]))) } catch { add(.key, "\(error)") }
     return problems
   }
@@ -92,6 +90,8 @@ package struct WebCertificate: Sendable {
     guard newContents != contents || newKey != keyContents else { return nil }
     let new = try WebCertificate(newContents, newKey, roots: roots)
     let newProblems: [Problem] = new.problems(for: hosts)
+    // Every caller refuses an expired certificate, so any replacement with valid dates is better.
+    if dateProblem != nil, new.dateProblem == nil { return new }
     // Callers evidently tolerate a problem that this certificate has too, as a proxy may tolerate another name. Such a
     // problem must not block renewals. Wrong dates are never tolerated.
     let tolerated: [Problem.Kind] = problems(for: hosts).map(\.kind).filter { $0 != .dates }
@@ -99,7 +99,7 @@ package struct WebCertificate: Sendable {
     if new.lacksIssuer, chain.path.dropFirst().contains(where: { !$0.isRoot && new.leaf.isSigned(by: $0) }) {
       throw TLSError(new.missingIssuer)
     }
-    if isTrusted, !new.isTrusted, dateProblem == nil {
+    if isTrusted, !new.isTrusted {
       throw TLSError(
         "\(title) does not lead to a root that this machine trusts, unlike the previous one: append its "
           + "authorities' certificates, or restart the server to change to a private CA")

@@ -2,22 +2,28 @@ public import QuartetBase
 public import QuartetClient
 import QuartetJSON
 import QuartetModel
+import QuartetNetwork
 import Synchronization
 
 /// An access that is waiting to be written, with the time at which it happened.
 private struct PendingAccess {
   let access: Access
   let at: ContinuousClock.Instant
+  /// The journal's copy, which is kept until this entry is stored.
+  var ticket: AccessJournal.Ticket?
 }
 
 /// The accesses that have not yet been written to one nation's keyspace.
 private struct PendingAccessQueue {
   var waiting: ArraySlice<PendingAccess> = []
   var unreportedDrops: Int = 0
+  /// The journal's notice of those drops.
+  var dropTicket: AccessJournal.Ticket?
   /// The number of accesses that were removed from `waiting` and are being converted to records.
   var takenCount: Int = 0
   /// The records being written. Retries send the same records until a write succeeds, so no access is logged twice.
   var batch: [RequestRecord] = []
+  var batchTickets: [AccessJournal.Ticket?] = []
   var writing: Task<EncounterError?, Never>?
   var isFailing: Bool = false
 
@@ -45,11 +51,31 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
   private let store: EncounterStore<Store>
   private let waitingMax: Int
   private let state: Mutex<AccessLogState> = Mutex(AccessLogState())
+  package let journal: AccessJournal?
 
   /// - Parameter waitingMax: if more accesses wait for one nation, the oldest are dropped and counted.
-  public init(_ store: EncounterStore<Store>, waitingMax: Int = 100_000) {
+  public convenience init(_ store: EncounterStore<Store>, waitingMax: Int = 100_000) {
+    self.init(store, journal: nil, waitingMax: waitingMax)
+  }
+
+  /// - Parameter journal: keeps the waiting accesses on disk. Those that earlier processes left in it are queued.
+  package init(_ store: EncounterStore<Store>, journal: AccessJournal?, waitingMax: Int = 100_000) {
     self.store = store
+    self.journal = journal
     self.waitingMax = waitingMax
+    guard let recovery = journal?.recover() else { return }
+    let (now, wall) = (ContinuousClock.now, Clock.wall())
+    state.withLock { state in
+      for (access, time, ticket) in recovery.entries.sorted(by: { $0.at.milliseconds < $1.at.milliseconds }) {
+        let at = now - .milliseconds(max(0, wall.milliseconds - time.milliseconds))
+        state.queues[access.subject.nation, default: PendingAccessQueue()].waiting.append(
+          PendingAccess(access: access, at: at, ticket: ticket))
+      }
+    }
+    guard !recovery.gaps.isEmpty else { return }
+    let text = "a server's machine stopped, or its files were damaged, so its last accesses may be missing"
+    for nation in Nation.allCases { note(.gap(in: nation, text)) }
+    journal?.release(recovery.gaps)
   }
 
   /// The accesses that are not stored yet.
@@ -71,7 +97,8 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
     var name = access
     if case .everybody = access.subject {} else { name.shown = "" }
     let now = ContinuousClock.now
-    return state.withLock { state in
+    var isKept = true
+    let isNew = state.withLock { state in
       if let last = state.young[name] ?? state.old[name], now - last < Self.repeatPeriod { return false }
       if now - state.youngSince > Self.repeatPeriod || state.young.count >= waitingMax {
         state.old = exchange(&state.young, with: [:])
@@ -85,15 +112,24 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
         if let plain = queue.waiting.firstIndex(where: { $0.access.breakGlass == nil }) {
           queue.waiting.swapAt(queue.waiting.startIndex, plain)
         }
-        queue.waiting.removeFirst()
+        if queue.dropTicket == nil {
+          queue.dropTicket = journal?.add(.drops("some", in: access.subject.nation), at: Clock.wall())
+        }
+        journal?.release([queue.waiting.removeFirst().ticket], isStored: false)
         queue.unreportedDrops += 1
         state.dropped += 1
       }
-      queue.waiting.insert(
-        PendingAccess(access: access, at: now), at: isUrgent ? queue.waiting.startIndex : queue.waiting.endIndex)
+      let pending = PendingAccess(access: access, at: now, ticket: journal?.add(access, at: Clock.wall()))
+      isKept = journal == nil || pending.ticket != nil
+      queue.waiting.insert(pending, at: isUrgent ? queue.waiting.startIndex : queue.waiting.endIndex)
       state.queues[access.subject.nation] = queue
       return true
     }
+    // Like any access, this notice is logged once in ten minutes, which also ends the recursion.
+    if !isKept {
+      note(.gap(in: access.subject.nation, "a server cannot keep accesses on its disk, so a crash would lose some"))
+    }
+    return isNew
   }
 
   /// Writes the queued accesses about once a second, until the task is cancelled. Each nation has its own loop, so an
@@ -171,10 +207,16 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
       }
       state.withLock { [batch] state in
         state.queues[nation]?.batch = batch
+        state.queues[nation]?.batchTickets = taken.map(\.ticket)
         state.queues[nation]?.takenCount = 0
       }
     }
-    if try await store.commit(accesses: batch, in: nation, clock) { state.withLock { $0.queues[nation]?.batch = [] } }
+    guard try await store.commit(accesses: batch, in: nation, clock) else { return true }
+    let tickets = state.withLock { state in
+      state.queues[nation]?.batch = []
+      return exchange(&state.queues[nation, default: PendingAccessQueue()].batchTickets, with: [])
+    }
+    journal?.release(tickets)
     return true
   }
 
@@ -184,10 +226,8 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
       defer { state.queues[nation] = queue }
       var taken: [PendingAccess] = []
       if queue.unreportedDrops > 0 {
-        let writer = Agent(user: "", role: "", organisation: "", software: "quartet \(Versions.program)")
-        let text =
-          "\(exchange(&queue.unreportedDrops, with: 0)) earlier accesses were dropped, because they could not be stored"
-        taken.append(PendingAccess(access: Access(to: .everybody(nation), by: writer, shown: text), at: .now))
+        let notice: Access = .drops("\(exchange(&queue.unreportedDrops, with: 0))", in: nation)
+        taken.append(PendingAccess(access: notice, at: .now, ticket: queue.dropTicket.take()))
       }
       while taken.count < Self.batchMax, let next = queue.waiting.popFirst() { taken.append(next) }
       if queue.waiting.isEmpty { queue.waiting = [] }
@@ -226,6 +266,18 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
       name.shown += " \(at.milliseconds / 1_000 / Access.repeatSeconds)"
       return seen.insert(name).inserted ? record : nil
     }
+  }
+}
+
+extension Access {
+  /// An entry that says that the log may lack others.
+  fileprivate static func gap(in nation: Nation, _ text: String) -> Access {
+    let writer = Agent(user: "", role: "", organisation: "", software: "quartet \(Versions.program)")
+    return Access(to: .everybody(nation), by: writer, shown: text)
+  }
+
+  fileprivate static func drops(_ count: String, in nation: Nation) -> Access {
+    gap(in: nation, "\(count) earlier accesses were dropped, because they could not be stored")
   }
 }
 

@@ -17,6 +17,16 @@ public struct DataKeys: Sendable {
   /// The accepted forms, oldest first. Never empty.
   let forms: [StorageForm]
 
+  /// False if plaintext is only implied, because the keys were given without any data keys.
+  package private(set) var isStated: Bool = true
+
+  /// What keys without data keys mean. A cluster with TLS refuses to store anything with them.
+  static var unstated: DataKeys {
+    var keys: DataKeys = .clear
+    keys.isStated = false
+    return keys
+  }
+
   /// Nothing is encrypted.
   public static let clear: DataKeys = DataKeys(forms: [.clear])
 

@@ -18,6 +18,8 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
   let shared: SharedByCopies
   /// If set, reads fall back to stale data when the nation is partitioned.
   var absence: AbsenceWatch?
+  /// Set for the writes that bind the keyspace to the keys on purpose.
+  var mayBind: Bool = false
   /// Set if the reads belong to a check, which must learn of each one that fails or is stale.
   let check: RunningCheck?
 
@@ -147,13 +149,21 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
     }
   }
 
-  /// Throws unless the keyspace has the fingerprint of these keys, or none yet. A condition in the transaction is not
-  /// enough: a transaction whose conditions fail is still in every node's Raft log, in the form that the wrong keys gave
-  /// it. A fingerprint that matches is read only once.
+  /// Throws unless the keyspace has the fingerprint of these keys. A condition in the transaction is not enough: a
+  /// transaction whose conditions fail is still in every node's Raft log, in the form that the wrong keys gave it. A
+  /// fingerprint that matches is read only once.
+  ///
+  /// Only on a cluster without real patients does the first write bind a keyspace. With TLS, a wrong key file would
+  /// otherwise bind it for ever.
   private func requireOwnFingerprint(_ options: ReadOptions) async throws(QuartetError) {
     guard !cipher.hasOwnFingerprint else { return }
-    let stored = try await get([Keys.indexKeys], options: options).value[0]?.value?.bytes
-    guard let stored, stored != cipher.ownFingerprint.bytes else { return }
+    let reply = try await get([Keys.indexKeys], options: options)
+    guard let stored = reply.value[0]?.value?.bytes else {
+      guard reply.origin.isOverTLS, !mayBind, cipher.ownFingerprint.bytes != IndexKeys.development.seal else { return }
+      throw .wrongKeys(
+        "'\(nation)' is not bound to a key file yet: ask an administrator to run 'quartet encounters seal'")
+    }
+    guard stored != cipher.ownFingerprint.bytes else { return }
     throw .wrongKeys(EncounterError.otherSeal(stored, in: nation).message)
   }
 

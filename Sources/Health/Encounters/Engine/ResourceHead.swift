@@ -34,6 +34,13 @@ package struct ResourceHead: Hashable, Sendable {
     return hasher.finish()
   }
 
+  /// Returns the head of a version that changes only the resource's labels or tags.
+  package func next(body: [UInt8], by request: RequestRecord) -> ResourceHead {
+    ResourceHead(
+      version: version + 1, chain: Self.chain(after: chain, version: version + 1, body: body), isHidden: isHidden,
+      isImported: isImported, request: request.request, at: max(at, request.at))
+  }
+
   /// As it is stored.
   package var bytes: [UInt8] {
     JSONValue.object(present: [

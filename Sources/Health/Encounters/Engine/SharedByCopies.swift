@@ -10,6 +10,7 @@ final class SharedByCopies: Sendable {
   let ciphers: [KeyspaceCipher]
   /// Set if the store was given no keys.
   let defaults: DefaultKeys?
+  private let lacksDataKeys: Bool
   let clock: @Sendable () -> Instant
   let sealed: SealedKeyspaces = SealedKeyspaces()
   let times: ClusterTimes = ClusterTimes()
@@ -20,6 +21,7 @@ final class SharedByCopies: Sendable {
     self.secrets = Mutex(secrets)
     ciphers = Nation.allCases.map { KeyspaceCipher(secrets, of: $0) }
     self.defaults = defaults
+    lacksDataKeys = !secrets.data.isStated
     self.clock = clock ?? { Instant(milliseconds: Clock.wall().milliseconds) ?? SharedRow.epoch }
   }
 
@@ -28,10 +30,12 @@ final class SharedByCopies: Sendable {
     if case .missing(let error)? = defaults { throw error }
   }
 
-  /// Throws if the store chose the development keys by itself, and this reply shows that the cluster has TLS. An
-  /// application's own wrapper around a keyspace hides that until then.
+  /// Throws if this reply shows that the cluster has TLS, and nobody has asked for the development keys or for
+  /// plaintext. An application's own wrapper around a keyspace hides TLS until then.
   func requireKeys(for origin: Origin) throws(QuartetError) {
-    if case .development? = defaults, origin.isOverTLS { throw .keysNeeded }
+    guard origin.isOverTLS else { return }
+    if case .development? = defaults { throw .keysNeeded }
+    if lacksDataKeys { throw .wrongKeys("the key file \(IndexKeys.missingDataText)") }
   }
 
   func replace(_ keys: IndexKeys) {

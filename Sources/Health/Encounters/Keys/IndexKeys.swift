@@ -16,7 +16,7 @@ public struct IndexKeys: Sendable {
   ///   - nations: one secret for the numbers of each nation's registry, in the order of `Nation.allCases`.
   ///   - demographics: for names, dates and postcodes, which no nation owns.
   public init(nations: [[UInt8]], demographics: [UInt8]) {
-    self.init(nations: nations, demographics: demographics, data: .clear)
+    self.init(nations: nations, demographics: demographics, data: .unstated)
   }
 
   /// The same with the keys that encrypt values.

@@ -37,6 +37,7 @@ package enum Keys {
   static let fullyIndexed = Key("quartet/indexed")
   /// Marks a data key that the keyspace has left. The seal's history would not tell that after a compaction.
   static func retiredKey(_ id: UInt32) -> Key { Key("quartet/retired/\(DataKeys.text(ofKeyID: id))") }
+  package static let retiredKeys = KeyRange(prefix: Key("quartet/retired/"))
   /// The last completed dispense of an item that an import has brought.
   package static func importedDispense(of item: ResourceID) -> Key { Key("quartet/dispensed/\(item)") }
 

@@ -89,6 +89,14 @@ extension EncounterError {
 extension IndexKeys {
   package static var sealKey: Key { Keys.indexKeys }
 
+  /// Returns the id of the data key whose retirement the row records, if these keys lack it. A forged row is ignored.
+  package func missingKey(retiredBy row: KeyValue, in nation: Nation) -> String? {
+    guard let value = row.value, value.isEncrypted, (try? RowCipher(self, of: nation).open(value, at: row.key)) != nil,
+      !data.forms.contains(where: { Keys.retiredKey($0.keyID) == row.key })
+    else { return nil }
+    return row.key.lastPart
+  }
+
   /// Returns the reason why these keys do not fit a keyspace that contains this row, or nil if the row shows no
   /// mismatch.
   package func misfit(with value: Value, at key: Key, of nation: Nation) -> String? {

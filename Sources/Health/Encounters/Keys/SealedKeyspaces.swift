@@ -27,7 +27,7 @@ extension IndexKeys {
 }
 
 extension EncounterStore {
-  /// Binds every keyspace to this store's index keys, as its first operation would.
+  /// Binds every keyspace to this store's index keys.
   ///
   /// - Returns: the nations that had no seal before.
   package func sealIndexKeys(timeout: Interval) async throws -> [Nation] {
@@ -38,7 +38,8 @@ extension EncounterStore {
       success: secrets.sealing)
     var newlySealed: [Nation] = []
     for nation in Nation.allCases {
-      let keyspace = store(of: nation)
+      var keyspace = store(of: nation)
+      keyspace.mayBind = true
       if try await keyspace.transaction(seal, options: WriteOptions(timeout: timeout)).value.succeeded {
         newlySealed.append(nation)
         continue

@@ -59,9 +59,7 @@ struct ResourceEdits {
     let address: ResourceAddress = resource.address
     let old: ResourceHead = resource.head
     let body: [UInt8] = json.serialized()
-    let head: ResourceHead = ResourceHead(
-      version: old.version + 1, chain: ResourceHead.chain(after: old.chain, version: old.version + 1, body: body),
-      isHidden: old.isHidden, isImported: old.isImported, request: request.request, at: max(old.at, request.at))
+    let head: ResourceHead = old.next(body: body, by: request)
     return [
       .set(RowAddress(address.nation, Keys.oldHead(address.type, address.id, old.version)), rows[address.head]),
       .set(RowAddress(address.nation, Keys.oldBody(address.type, address.id, old.version)), rows[address.body]),

@@ -1,3 +1,4 @@
+import QuartetAdministration
 import QuartetBase
 import QuartetClient
 import QuartetModel
@@ -9,14 +10,15 @@ import QuartetWire
 ///
 /// It keeps history for the longest time that any member reports, so that one node's mistyped setting destroys nothing.
 struct Retention: Sendable {
-  let history: Interval
+  /// This node's own setting. Without one, the cluster may have a default, which the node reports in its status.
+  let history: Interval?
   let node: String
   let client: QuartetClient
   let mailbox: Mailbox<ReactorMessage>
 
   /// Runs until its task is cancelled.
   func run() async {
-    let pause = min(history / 4, .seconds(3_600))
+    let pause = min((history ?? SetUpRow.history) / 4, .seconds(3_600))
     while (try? await Task.sleep(nanoseconds: UInt64(pause.nanoseconds))) != nil {
       var problem: String = ""
       var compactions: [ReactorMessage] = []
@@ -27,11 +29,11 @@ struct Retention: Sendable {
   }
 
   private func apply(_ problem: inout String, _ compactions: inout [ReactorMessage]) async throws(QuartetError) {
+    guard var longest = try await client.status(of: node, timeout: .seconds(2)).facts.settings.history else { return }
     let map = try await client.cluster()
     let led = map.keyspaces.filter { $0.leader == node && Nation($0.name) != nil }.map(\.name)
     guard !led.isEmpty else { return }
     var (writers, silent): ([BackupStatus], [String]) = ([], [])
-    var longest: Interval = history
     for member in map.nodes {
       do {
         let facts = try await client.status(of: member.name, timeout: .seconds(2)).facts

@@ -4,11 +4,10 @@ import QuartetHTTP
 import QuartetJSON
 import Synchronization
 
-/// Records reads and refusals in the access log, and says whether restricted records need a break-glass reason.
+/// Records reads and refusals in the access log.
 final class AccessRecorder: Sendable {
   /// The access log. It is written with the server's own permissions, because a reader may have no permission to write.
   let log: AccessLog<PermissionCheckedKeyspace>
-  let guardsRestricted: Bool
   private let openings: Atomic<Int> = Atomic(0)
   private let refusals: Mutex<(since: ContinuousClock.Instant, count: Int)> = Mutex((.now, 0))
   private let server: Principal?
@@ -19,13 +18,12 @@ final class AccessRecorder: Sendable {
   static let patience: Interval = .seconds(1)
 
   init(
-    _ cluster: GuardedStore, guardsRestricted: Bool, server: Principal? = nil,
+    _ cluster: GuardedStore, journal: AccessJournal? = nil, server: Principal? = nil,
     report: @escaping @Sendable (String) -> Void = { _ in }
   ) {
     self.server = server
     self.report = report
-    log = AccessLog(cluster)
-    self.guardsRestricted = guardsRestricted
+    log = AccessLog(cluster, journal: journal)
   }
 
   /// The number of times that a restricted record was opened with a break-glass reason.
@@ -87,8 +85,8 @@ final class AccessRecorder: Sendable {
 }
 
 extension RequestContext {
-  /// The caller's reason for accessing restricted records. Nil if it gave none, or if this server does not guard them.
-  var breakGlass: String? { isGuarded ? text(ofHeader: "x-break-glass") : nil }
+  /// The caller's reason for accessing restricted records. Nil if it gave none.
+  var breakGlass: String? { text(ofHeader: "x-break-glass") }
 
   func access(to subject: Access.Subject, shown: String) throws(Problem) -> Access {
     Access(to: subject, by: try agent(), shown: shown, purpose: text(ofHeader: "x-purpose") ?? "")

@@ -66,7 +66,7 @@ struct DisclosedPatientData: Sendable {
     var items = await zip(personal, store.subjects(of: personal, timeout: call.timeout)).map { version, subjects in
       DisclosedResource(version: version, subjects: asked.map { (subjects ?? []) + [$0] } ?? subjects)
     }
-    let guarded = items.indices.filter { call.isGuarded && !work.contains(items[$0].version.name.reference) }
+    let guarded = items.indices.filter { !work.contains(items[$0].version.name.reference) }
     let isListKept =
       list.map { !$0.isFilteredByContent || call.pass?.works(on: $0.type, in: $0.nation) != false } ?? false
     // Choose whose restrictions to check for a filtered search. If the search names a patient or encounter (`asked`),
@@ -97,7 +97,6 @@ struct DisclosedPatientData: Sendable {
   /// open tasks with their requests and locations, and the orders and messages on a service's list. These skip the
   /// restriction check, so that it cannot delay or withhold them.
   private func work(of call: RequestContext, in store: GuardedStore) async throws -> Set<String> {
-    guard call.isGuarded else { return Set(shown.filter { !Self.describesPerson($0.name.type) }.map(\.name.reference)) }
     func isUsedForWork(_ version: StoredVersion) -> Bool {
       call.pass?.works(on: version.name.type, in: version.name.id.home ?? .england) ?? true
     }

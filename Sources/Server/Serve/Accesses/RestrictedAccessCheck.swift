@@ -6,11 +6,11 @@ import QuartetWire
 
 /// Decides for one request whether the caller may see the data of certain patients.
 ///
-/// If the server guards restricted records, a caller needs a break-glass reason to see a record that is restricted or
-/// could not be checked. Code that returns a person's data consults this first, and builds its access log entries here.
+/// A caller needs a break-glass reason to see a record that is restricted or could not be checked. Code that returns a
+/// person's data consults this first, and builds its access log entries here.
 struct RestrictedAccessCheck: Sendable {
   private let call: RequestContext
-  private var restrictions: [Access.Subject: RestrictionStatus] = [:]
+  private let restrictions: [Access.Subject: RestrictionStatus]
 
   static let advice: String = "give your reason in 'X-Break-Glass'. It is recorded with your name"
 
@@ -18,23 +18,20 @@ struct RestrictedAccessCheck: Sendable {
   /// - Parameter store: must use the server's own permissions, and be as up to date as the data in the response.
   init(for call: RequestContext, about subjects: Set<Access.Subject>, in store: GuardedStore, timeout: Interval) async {
     self.call = call
-    guard call.isGuarded else { return }
     // Use a short timeout if the caller gave a break-glass reason, because the result then only affects the access log.
     restrictions = await store.restrictions(
       of: subjects, timeout: call.breakGlass == nil ? timeout : AccessRecorder.patience)
   }
 
   /// Returns whether data about these patients or encounters (`subjects`) is restricted, as one result for them all. If
-  /// `subjects` is nil, the data's patient could not be determined, and the result is `.unchecked`. A server that does
-  /// not guard restricted records returns `.unrestricted`.
+  /// `subjects` is nil, the data's patient could not be determined, and the result is `.unchecked`.
   func restriction(of subjects: [Access.Subject]?) -> RestrictionStatus {
-    guard call.isGuarded else { return .unrestricted }
-    return subjects.map { RestrictionStatus($0.map { restrictions[$0] ?? .unchecked }) } ?? .unchecked
+    subjects.map { RestrictionStatus($0.map { restrictions[$0] ?? .unchecked }) } ?? .unchecked
   }
 
   /// Returns the error for data with this restriction, or nil if the caller may see it.
   func refusal(_ restriction: RestrictionStatus) -> Problem? {
-    guard call.isGuarded, call.breakGlass == nil else { return nil }
+    guard call.breakGlass == nil else { return nil }
     return switch restriction {
     case .unrestricted: nil
     case .unchecked: .unavailable("could not check whether the record is restricted: retry, or \(Self.advice)")
@@ -75,8 +72,6 @@ extension RestrictionStatus {
 }
 
 extension RequestContext {
-  var isGuarded: Bool { oversight?.guardsRestricted == true }
-
   /// Returns the warnings, hiding the allergy substances that the caller may not see. Each substance that is shown is
   /// logged as a read of that allergy.
   /// - Parameter isForCare: true if nothing may be hidden, as with the warnings of an operation.

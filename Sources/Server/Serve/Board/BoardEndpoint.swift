@@ -31,21 +31,19 @@ final class BoardEndpoint: Sendable {
   private static let servicesMax: Int = 64
 
   private let cluster: EncounterStore<Keyspace>
-  private let isGuarded: Bool
   private let troubles: NationHealthCheck
   private let status: @Sendable () async -> JSONValue
   private let isolatedSuppliers: @Sendable () -> [String]
   private let state = Mutex(State())
 
   init(
-    cluster: EncounterStore<Keyspace>, isGuarded: Bool, troubles: NationHealthCheck,
+    cluster: EncounterStore<Keyspace>, troubles: NationHealthCheck,
     status: @escaping @Sendable () async -> JSONValue,
     isolatedSuppliers: @escaping @Sendable () -> [String]
   ) {
     self.isolatedSuppliers = isolatedSuppliers
     self.cluster = cluster
     self.troubles = troubles
-    self.isGuarded = isGuarded
     self.status = status
   }
 
@@ -217,8 +215,8 @@ final class BoardEndpoint: Sendable {
           } while (try? await Task.sleep(for: .seconds(2))) != nil
         }
       }
-      let unrestricted = isGuarded ? CallRestrictionCache(in: service.nation) : nil
-      if let unrestricted { group.addTask { await unrestricted.keepChecking(in: self.cluster) } }
+      let unrestricted = CallRestrictionCache(in: service.nation)
+      group.addTask { await unrestricted.keepChecking(in: self.cluster) }
       let others = OtherCallsReader(of: service)
       group.addTask {
         await others.keepReading(from: self.cluster, waking: waker) {
@@ -230,7 +228,7 @@ final class BoardEndpoint: Sendable {
         let begun = Clock.now()
         await view.refresh(service, from: cluster)
         view.others = await others.latest(besides: view.queuedCalls)
-        view.guarded = unrestricted?.tasks(among: view.calls)
+        view.guarded = unrestricted.tasks(among: view.calls)
         await view.addTrouble(of: service.nation, from: troubles)
         state.withLock { [view] state in
           guard !Task.isCancelled else { return }

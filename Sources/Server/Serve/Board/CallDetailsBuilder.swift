@@ -218,9 +218,8 @@ struct CallDetailsBuilder: Sendable {
     do { found = try await search } catch { return ["patient": Self.missing(error), "allergies": Self.missing(error)] }
     let alerts = Set(records.flatMap(\.alerts) + found.alerts).subtracting([.merged])
     let others = found.warnings.filter { $0.code != .unchecked }
-    // Hide a restricted patient's details unless the user gave a break-glass reason. The board does this even if the
-    // server's `guardsRestricted` setting is off. Also hide a patient whose record could not be read, because it might
-    // be restricted.
+    // Hide a restricted patient's details unless the user gave a break-glass reason. Also hide a patient whose record
+    // could not be read, because it might be restricted.
     let hasLabel = alerts.contains(.restricted) || others.contains { $0.code == .restricted }
     let hidden: JSONValue? = failure ?? mask ?? (hasLabel && call.breakGlass == nil ? Self.restricted : .none)
     var json: JSONValue = .object(present: [

@@ -15,7 +15,7 @@ final class AccessLimit: Sendable {
     init(_ approved: ApprovedRules) {
       serial = approved.serial
       metadata = approved.metadata
-      rules = metadata.accessAtServe.closed
+      rules = metadata.accessAtServe
       isolated = metadata.isolatedSuppliers
     }
   }

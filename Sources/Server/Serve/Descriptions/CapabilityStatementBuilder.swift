@@ -61,7 +61,7 @@ enum CapabilityStatementBuilder {
       ways.isEmpty
       ? "The cluster has no TLS, so this server authenticates nobody and serves only loopback."
       : "The caller's roles decide each read and write."
-    if settings.guardsRestricted { description += " A restricted record needs a reason in 'X-Break-Glass'." }
+    description += " A restricted record needs a reason in 'X-Break-Glass'."
     // Only the board's own pages get CORS headers, so other applications must not expect them.
     return .object(present: ["cors": false, "service": .list(services), "description": .string(description)])
   }

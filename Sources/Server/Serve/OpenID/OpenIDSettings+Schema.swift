@@ -12,11 +12,7 @@ extension OpenIDSettings {
       ),
     ])
 
-  /// A file for a new installation. It turns on `require-auth-time`, which is off by default only so that older files
-  /// keep working.
-  package static var example: String {
-    schema.example().replacing("#require-auth-time = false", with: "require-auth-time = true")
-  }
+  package static var example: String { schema.example() }
 
   private static let proxiesKnob: Knob = Knob(
     "proxies", .text, .off(example: .text("https://fhir-1.example.org:8443, https://fhir-2.example.org:8443")),
@@ -35,9 +31,8 @@ extension OpenIDSettings {
     required("strength-claim", "amr", "The claim that says how the person authenticated."),
     required("strength", "mfa", "Its accepted values, comma-separated. A token needs one of them."),
     Knob(
-      "require-auth-time", .boolean, .means(.boolean(false)),
-      "Whether to refuse a token without the claim 'auth_time', which tells a fresh sign-in from a remembered one. "
-        + "By default, the server accepts such a token and warns."),
+      "require-auth-time", .boolean, .means(.boolean(true)),
+      "Whether to refuse a token without the claim 'auth_time', which tells a fresh sign-in from a remembered one."),
     required("role-claim", "roles", "The claim whose values are mapped to roles."),
     Knob(
       "session", .duration(.seconds(600)...lifetimeMax), .means(.duration(lifetimeMax)),

@@ -77,7 +77,7 @@ final class OpenIDVerifier: Sendable {
       let fault: String = "\(issuer.url) has issued a token without the claim 'auth_time'"
       if issuer.requiresAuthTime { return "\(fault), and such tokens are refused: have the provider send that claim" }
       return "\(fault), so a remembered sign-in counts as fresh: have the provider send that claim, "
-        + "and then set 'require-auth-time = true'"
+        + "and then remove 'require-auth-time'"
     }
   }
 

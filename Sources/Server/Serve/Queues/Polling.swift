@@ -42,7 +42,7 @@ extension RequestContext {
   /// True if the caller may use the queue cache. Callers who work on tasks see all open ones, but an auditor needs a
   /// restriction check for each task, which the cache cannot provide.
   private func mayUseQueueCache(of nation: Nation) -> Bool {
-    !isGuarded || pass?.works(on: R4.Task.type, in: nation) != false
+    pass?.works(on: R4.Task.type, in: nation) != false
   }
 
   /// Returns the response with an ETag. The hash excludes the server's URLs, so that all servers compute the same tag.

@@ -90,7 +90,7 @@ struct ReferenceFollower {
   /// Drops the resources that the guard masks. Anybody may read a medicine or a clinic, so even the id of what such a
   /// resource refers to would reveal what the mask hides.
   private func unmasked(_ sources: [StoredVersion]) async -> [StoredVersion] {
-    guard !sources.isEmpty, reader.call.isGuarded, reader.call.breakGlass == nil else { return sources }
+    guard !sources.isEmpty, reader.call.breakGlass == nil else { return sources }
     let subjects: [[Access.Subject]?] = await reader.unpinned.subjects(of: sources, timeout: reader.timeout).map {
       $0.map { $0 + [subject] }
     }

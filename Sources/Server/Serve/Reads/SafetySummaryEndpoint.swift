@@ -123,7 +123,7 @@ extension FHIRReader {
     let isForCare: Bool = items.allSatisfy {
       call.pass?.works(on: $0.name.type, in: $0.name.id.home ?? .england) != false
     }
-    guard isForCare || !call.isGuarded else { return items.map { entry($0) } }
+    guard isForCare else { return items.map { entry($0) } }
     var orders: [ListedOrder] = await ReadTracker(call.pass, pins: nil).guarding(unpinned).addingSafetyFacts(
       to: items.map { ListedOrder(id: $0.name.id, json: $0.json) }, timeout: timeout / 2)
     await guardFlags(of: &orders)

@@ -220,7 +220,7 @@ extension FHIRWriter {
   }
 
   private func permitReplacing(_ entry: ReceiveResources.Entry) async throws {
-    guard call.isGuarded, let patient = R4.Patient(json: entry.json),
+    guard let patient = R4.Patient(json: entry.json),
       let earlier = R4.Patient(json: try await store.newest(entry.type, entry.record, timeout: call.timeout).json),
       patient.mayLiftRestriction(of: earlier)
     else { return }

@@ -100,7 +100,8 @@ extension Replicas {
   private mutating func makeRoomForSession(_ slot: Int, _ share: Share, at now: Moment) -> Bool {
     let counted =
       Int(groups[slot].header.sessions) + groups[slot].holdings.proposedGrowth - groups[slot].uncountedLeases
-    guard !control.access.isOpen, counted >= (share.isBounded ? Self.sessionsOfOthersMax : Limits.sessionsMax) else {
+    guard !control.access.lacksGrants, counted >= (share.isBounded ? Self.sessionsOfOthersMax : Limits.sessionsMax)
+    else {
       return true
     }
     let idlest =

@@ -53,6 +53,8 @@ public struct NodeRecord: Sendable {
   package var restored: [Restoration.Start] = []
   /// Their control rows about suppliers, so that no cluster is founded with the nodes of one that is isolated.
   package var restoredSuppliers: [ControlCopy.Row] = []
+  /// Whether the restored states come from a cluster with TLS.
+  package var restoredHasHadTLS: Bool = false
   public init(
     store: Identifier, bootCount: UInt64, nonce: Identifier, genesis: Genesis?, peers: [PeerRecord],
     groups: [GroupRecord], damage: String

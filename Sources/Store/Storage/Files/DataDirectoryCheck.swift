@@ -20,6 +20,23 @@ package enum DataDirectoryCheck {
     return warnings
   }
 
+  /// Whether the path lies in a private temporary directory that systemd has given this service.
+  /// - Parameter mounts: the lines of `/proc/self/mountinfo`, which give each mount's source and then its mount point.
+  package static func isErasedAtStop(_ path: String, mounts: [String] = ownMounts) -> Bool {
+    mounts.contains { line in
+      let fields: [Substring] = line.split(separator: " ")
+      return fields.count > 4 && fields[3].contains("/systemd-private-") && "\(path)/".hasPrefix("\(fields[4])/")
+    }
+  }
+
+  package static var ownMounts: [String] {
+    guard let file = fopen("/proc/self/mountinfo", "re") else { return [] }
+    defer { fclose(file) }
+    var (lines, line): ([String], [CChar]) = ([], [CChar](repeating: 0, count: 4_096))
+    while let text = fgets(&line, Int32(line.count), file).map({ String(cString: $0) }) { lines.append(text) }
+    return lines
+  }
+
   /// Describes a failure to use the data directory. SQLite reports no path with its errors, so after a lack of
   /// permission this looks for the file that caused it.
   package static func describe(_ error: StorageError, in directory: String) -> String {

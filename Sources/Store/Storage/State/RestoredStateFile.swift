@@ -114,6 +114,14 @@ package final class RestoredStateFile {
     return try writing { (_, rows, _) throws(SQLiteError) in try rows.head(key) }
   }
 
+  package func value(of key: Key) throws(StorageError) -> Value? {
+    precondition(isIndexed, "a restored state is read before it was indexed")
+    return try writing { (_, rows, _) throws(SQLiteError) in
+      guard let id = try rows.index.alive(key, at: .last) else { return nil }
+      return try rows.item(key, id, keysOnly: false).value
+    }
+  }
+
   /// Adds an idempotency key with its stored result. These must be added in revision order.
   package func remember(_ request: Identifier, _ remembered: Remembered) throws(StorageError) {
     content.update(request.bytes + remembered.bytes)
@@ -176,6 +184,19 @@ package final class RestoredStateFile {
         Restoration.Start(keyspace: keyspace, base: header.base, logTime: header.logTime, digest: header.chainHead))
     }
     return starts
+  }
+
+  /// Whether the restored state of any of these keyspaces comes from a cluster with TLS.
+  package static func hasHadTLS(_ keyspaces: [String], in directory: String, files: any Files) throws(StorageError)
+    -> Bool
+  {
+    for keyspace in keyspaces {
+      let state = try SQLiteStateStore.open(
+        path: "\(directory)/\(name(keyspace))", files: files, vfs: try VFS.sealing(files))
+      defer { state.close() }
+      if state.hasHadTLS { return true }
+    }
+    return false
   }
 
   /// Returns the cluster metadata rows about suppliers, if the directory has a restored state of `system`.

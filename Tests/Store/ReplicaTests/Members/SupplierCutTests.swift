@@ -71,7 +71,8 @@ struct SupplierCutTests {
   func overHTTP() throws {
     let token = AccessRules.Token(
       principal: try #require(Principal("s2/token/web")), roles: ["records"], expires: .zero)
-    let rows = ControlRows().transaction([.token(.zero, token)]).success.compactMap { operation -> ControlCopy.Row? in
+    let changes: [ControlRows.Change] = [.token(.zero, token), .grant("s2/service/booking", roles: ["booking"])]
+    let rows = ControlRows().transaction(changes).success.compactMap { operation -> ControlCopy.Row? in
       if case .put(let key, let value, _) = operation { .init(key: key, value: value.bytes) } else { nil }
     }
     bench.feed(.admitted(bench.genesis, ControlCopy(revision: Revision(5), rows: rows)))

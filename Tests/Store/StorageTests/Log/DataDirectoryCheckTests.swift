@@ -20,6 +20,18 @@ struct DataDirectoryCheckTests {
     #expect(DataDirectoryCheck.warnings(data: "/var/lib/q", backups: directory).count == (isInside ? 1 : 0))
   }
 
+  @Test("A directory in systemd's private temporary directory is recognised")
+  func privateTemporary() {
+    let mounts = [
+      "29 1 8:1 / / rw - ext4 /dev/sda1 rw",
+      "61 29 8:1 /var/tmp/systemd-private-1f-quartet.service-Ab/tmp /var/tmp rw - ext4 /dev/sda1 rw",
+    ]
+    for (path, isErased) in [("/var/tmp/q", true), ("/var/tmp", true), ("/var/tmpq", false), ("/var/lib/q", false)] {
+      #expect(DataDirectoryCheck.isErasedAtStop(path, mounts: mounts) == isErased, "\(path)")
+    }
+    #expect(DataDirectoryCheck.ownMounts.contains { $0.contains(" /proc ") })
+  }
+
   @Test("A lack of permission names the file")
   func permission() async {
     await #expect(processExitsWith: .success) {

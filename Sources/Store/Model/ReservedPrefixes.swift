@@ -1,5 +1,4 @@
 package import QuartetBase
-import QuartetModel
 
 /// The key prefixes that the encounters use in each nation's keyspace, and that other applications must avoid.
 package enum ReservedPrefixes {
@@ -20,7 +19,7 @@ package enum ReservedPrefixes {
 
   /// Returns a prefix under which the command may put or delete. Every write of a service passes here, so it allocates
   /// nothing.
-  static func first(writtenBy command: CommandBody) -> String? {
+  package static func first(writtenBy command: CommandBody) -> String? {
     guard case .transaction(let transaction) = command else { return nil }
     func place(in branch: [Operation]) -> Int? {
       for operation in branch {
