@@ -204,7 +204,7 @@ private struct ArchivedCall {
     let undo = try await attempt(try #require(erasure["undo"]?[0]?.string).trimmingPrefix("quartet ") + " --plan").text
     #expect(undo.contains("beginErasure") && undo.contains("erasePatient"), "\(undo)")
     let report = try await restore("--at england:\(beforeArchiving.rawValue),system:\(beforeHold.rawValue)")
-    #expect(report.contains("a legal hold on Patient/\(other) is undone"))
+    #expect(report.contains("the later hold on Patient/\(other) is kept"))
     #expect(report.contains("the erasure of Patient/\(patient) is undone"))
     let undone = LabFiles.text(of: "\(place)/restored/undone.csv")
     #expect(undone.contains("erasePatient") && !undone.contains("archive") && !undone.contains(call))

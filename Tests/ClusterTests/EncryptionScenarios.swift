@@ -141,11 +141,12 @@ extension ClusterScenarios {
       try await lab.refuses(
         "encounters", "encrypt", "--index-keys", keyFile("b", "a", in: place).path, saying: "already retired")
 
-      // The repository now holds two clusters, and only the former one needs the key b.
+      // The repository now holds two clusters. The new one needs the key b only for its earlier recovery points.
       try await lab.does("encounters", "encrypt", "--index-keys", keyFile("b", "c", in: place).path)
       try await lab.does("backup", "create")
-      let rotated = try await lab.quartet(words: verify + [keyFile("c", in: place).path, "--max-age", "1h"])
-      #expect(rotated.code == 0 && rotated.text.contains("the former cluster"), "\(rotated.text)")
+      let rotated = try await lab.quartet(words: verify + [keyFile("c", in: place).path, "--max-age", "1h"]).text
+      #expect(rotated.contains("lacks the retired data key") && rotated.contains("the former cluster"), "\(rotated)")
+      #expect(try await lab.quartet(words: verify + [keyFile("a", "b", "c", in: place).path]).code == 0)
       #expect(try await lab.quartet(words: verify + [keyFile("b", in: place).path]).code == 1)
     }
   }

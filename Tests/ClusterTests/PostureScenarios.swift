@@ -55,9 +55,9 @@ private struct Site {
   }
 
   /// Returns the new patient's id, or nil if the command is refused.
-  func register(_ more: [String]) async throws -> String? {
+  func register(_ more: [String], in nation: String = "england", details: String = "") async throws -> String? {
     let result = try await lab.quartet(
-      words: ["patient", "register", "--nation", "england", "--patient-file", try patientFile()] + more)
+      words: ["patient", "register", "--nation", nation, "--patient-file", try patientFile(details)] + more)
     return result.code == 0 ? String(result.text.prefix { !$0.isWhitespace }.split(separator: "/").last ?? "") : nil
   }
 
@@ -190,6 +190,58 @@ extension ClusterScenarios {
       }
     }
 
+    @Test("A restore protects the records that a later protection covered, and keeps the later reads")
+    func coveredRecords() async throws {
+      try await Site.with { site in
+        let lab = site.lab
+        try #require(try await site.bootstrap(site.withKeys).code == 0)
+        func does(_ words: String...) async throws -> String {
+          let result = try await lab.quartet(words: words + site.withKeys)
+          try #require(result.code == 0, "\(words): \(result.text)\(result.errors)")
+          return result.text
+        }
+        let label = #", "meta": {"security": [{"code": "R"}]}"#
+        func born(_ year: Int) -> String { #", "gender": "female", "birthDate": "\#(1950 + year)-01-20""# }
+        func register(_ year: Int, in nation: String = "england", _ more: String = "") async throws -> String {
+          try #require(try await site.register(site.withKeys, in: nation, details: born(year) + more))
+        }
+        var old: [String] = []
+        for year in 0..<6 { old.append(try await register(year)) }
+        var points: [String] = []
+        for name in ["england", "wales", "system"] {
+          points.append("\(name):\(try await lab.client.keyspace(name).get("x").revision)")
+        }
+
+        // Wales is restored before England, and `system` before both.
+        _ = try await register(0, in: "wales", label)
+        _ = try await does("patient", "hold", try await register(1, in: "wales"), "--reason", "inquest")
+        var survivors: [String] = []
+        for year in 2...4 {
+          survivors.append(try await register(year + 10, in: "wales"))
+          _ = try await does("patient", "merge", old[year], survivors[year - 2])
+        }
+        _ = try await does("patient", "amend", survivors[0], "--patient-file", try site.patientFile(born(12) + label))
+        _ = try await does("patient", "hold", survivors[1], "--reason", "inquest")
+        _ = try await does("patient", "erase", survivors[2], "--reason", "review", "--yes")
+        _ = try await does("encounter", "list", "--patient", old[5], "--purpose", "curiosity")
+        try await lab.does("backup", "create", "--timeout", "60s")
+
+        let into = site.place + "/restored"
+        let report = try await does(
+          "restore", site.place + "/backups", "--key", site.place + "/backup.key", "--into", into,
+          "--at", points.joined(separator: ","))
+        #expect(report.contains("the erasure of Patient/\(old[4])") && !report.contains("of Patient/\(survivors[2])"))
+        try await lab.refound(on: into, holders: 3).close()
+        #expect(try await does("patient", "accesses", old[5]).contains("curiosity"))
+        let lines = try await does("fhir", "export", "--type", "Patient").split(separator: "\n")
+        #expect(
+          old.indices.filter { year in lines.contains { $0.contains(old[year]) && $0.contains(#""R""#) } } == [0, 2, 4])
+        let holds = try await does("patient", "holds")
+        #expect(old.indices.filter { holds.contains(old[$0]) } == [1, 3])
+        _ = try await does("encounters", "check")
+      }
+    }
+
     private func runWithoutTLS(_ site: Site) async throws {
       let (lab, name) = (site.lab, site.lab.nodes[0].name)
       _ = try await lab.stop(name)
@@ -205,8 +257,9 @@ extension ClusterScenarios {
       }
 
       let file = LabFiles.text(of: lab.clusterFile)
-      let intruder = try await lab.quartet("dev", "--data", lab.directory, "--fresh")
-      #expect(intruder.code == 64 && LabFiles.text(of: lab.clusterFile) == file, "\(intruder.errors)")
+      try LabFiles.write(file, to: site.place + "/cluster.json")
+      let intruder = try await lab.quartet("dev", "--data", site.place, "--fresh")
+      #expect(intruder.code == 64 && LabFiles.text(of: site.place + "/cluster.json") == file, "\(intruder.errors)")
 
       let dev = try await DevProcess.start("--restored", site.place + "/restored-2", "--index-keys", site.keys)
       defer { dev.destroy() }

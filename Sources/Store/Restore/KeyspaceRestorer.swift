@@ -23,20 +23,16 @@ final class KeyspaceRestorer {
   private let restoring: RestoreJob
   private let sources: RestoreSourceSelector
   private let later: [LaterHistory]
-  /// The state file being written, or nil in a dry run.
-  private let file: RestoredStateFile?
+  /// Nil in a dry run.
+  private let writer: RestoreWriter?
   private let logTime: LogTime
   private(set) var report: RestoreJob.KeyspaceOutcome
 
   /// The new cluster skips all revisions after the recovery point, up to and including this one.
   private let lastSkippedRevision: Revision
-  /// The revision and the stamp of the last row that the restore itself has written.
-  private var ownRevision: Revision
-  private let ownStamp: Stamp
 
   /// The last revision that has been read.
   private var position = Revision.zero
-  private var floor = Revision.zero
   /// The last revision before the first gap in what has been read, or nil if there was none.
   private var firstGapAfter: Revision?
   /// The revision under which the last undone idempotency key was stored.
@@ -48,6 +44,7 @@ final class KeyspaceRestorer {
   private var distrustedRows: (count: Int, last: WallTime) = (0, .zero)
   private var leasedKeys: Set<Key> = []
 
+  private var file: RestoredStateFile? { writer?.file }
   private var isSystem: Bool { sources.keyspace == ControlKey.keyspace }
 
   init(_ sources: RestoreSourceSelector, _ later: [LaterHistory], in directory: String, _ restoring: RestoreJob) throws
@@ -55,11 +52,10 @@ final class KeyspaceRestorer {
     self.later = later
     self.sources = sources
     self.restoring = restoring
-    file = try restoring.isPlan ? nil : RestoredStateFile(of: sources.keyspace, in: directory, files: restoring.files)
     control = MetadataHistory(distrusting: restoring.distrusted)
     report = RestoreJob.KeyspaceOutcome(keyspace: sources.keyspace)
 
-    ownRevision = try Self.newBase(above: sources.plausibleLastRevision, of: sources.keyspace)
+    var ownRevision = try Self.newBase(above: sources.plausibleLastRevision, of: sources.keyspace)
     for history in later {
       do throws(ArchiveError) {
         ownRevision = max(ownRevision, try Self.newBase(above: history.lastRevision, of: sources.keyspace))
@@ -71,7 +67,11 @@ final class KeyspaceRestorer {
 
     let outlines = sources.ranked.map(\.outline)
     let time = outlines.map(\.time).latest ?? .zero
-    ownStamp = Stamp(time: time, writer: ProvenWriter(name: StateRow.restoreWriter))
+    writer =
+      try restoring.isPlan
+      ? nil
+      : RestoreWriter(
+        RestoredStateFile(of: sources.keyspace, in: directory, files: restoring.files), after: ownRevision, at: time)
     logTime = outlines.compactMap(\.header?.logTime).max() ?? .zero
     file?.header.logTime = logTime
     report.lastKnownChange = time
@@ -133,7 +133,7 @@ final class KeyspaceRestorer {
       position = sources.start(of: choice)
       return
     }
-    floor = outline.floor
+    writer?.floor = outline.floor
     file.header.compacted = outline.floor
     file.header.skipped = (outline.header?.skipped ?? []).filter { $0.upperBound < point }
   }
@@ -245,27 +245,8 @@ final class KeyspaceRestorer {
   }
 
   private func undoRevision(_ rows: [StateRow]) throws {
-    guard let marker = try restoring.undoRows(sources.keyspace, rows) else { return }
-    try mark(marker.key, marker.value)
-  }
-
-  /// Writes a marker row that stops an undone request from running again, unless its key is already in use.
-  private func mark(_ key: Key, _ value: Value) throws(StorageError) {
-    guard let file, try file.head(key) == nil else { return }
-    try write([(key, value)], in: file)
-  }
-
-  /// Writes rows on behalf of the restore itself, in one new revision. A nil value deletes the key.
-  private func write(_ rows: [(key: Key, value: Value?)], in file: RestoredStateFile) throws(StorageError) {
-    ownRevision = Revision(ownRevision.rawValue + 1)
-    for (ordinal, (key, value)) in rows.enumerated() {
-      let previous = value == nil ? nil : try file.head(key)
-      try file.add(
-        StateRow(
-          revision: ownRevision, ordinal: .init(ordinal), key: key, value: value,
-          createRevision: value == nil ? .zero : previous?.createRevision ?? ownRevision,
-          version: value == nil ? 0 : (previous?.version ?? 0) + 1, stamp: ownStamp))
-    }
+    let kept: RestoreJob.Rows = try restoring.undoRows(sources.keyspace, rows)
+    try writer?.add(kept)
   }
 
   // MARK: The later clusters
@@ -300,7 +281,7 @@ final class KeyspaceRestorer {
       if !rows[0].isWrittenByRestore || isSystem || rows.count > 1 {
         try undoRevision(rows)
       } else if let marker = rows[0].value {
-        try mark(rows[0].key, marker)
+        try writer?.add([(rows[0].key, marker)])
       }
     }
 
@@ -325,8 +306,8 @@ final class KeyspaceRestorer {
 
   // MARK: Finishing
 
-  /// Completes the state file. Call this for a keyspace that is not restored too: it starts empty, but must not reuse
-  /// old revisions.
+  /// Adds the last rows that depend only on this keyspace, and puts the writer into the report. Call this for a keyspace
+  /// that is not restored too: it starts empty, but must not reuse old revisions.
   func finish() throws {
     let controlChanges = try decideControlRows()
     if distrustedRows.count > 0 {
@@ -335,22 +316,16 @@ final class KeyspaceRestorer {
           + "(\(distrustedRows.count), the last at "
           + "\(UTCText.time(distrustedRows.last))): restore to an earlier time, or revert them in the new cluster")
     }
-    guard let file else { return }
+    guard let writer, let file else { return }
     if !file.isIndexed { _ = try file.buildIndex(hashingAt: []) { _, _ in } }
 
     // Delete the leased keys. Backups hold no leases, so these keys would otherwise never expire.
-    for key in leasedKeys.sorted() { try write([(key, nil)], in: file) }
-    for change in controlChanges { try write([change], in: file) }
-    for rows in try restoring.laterRows(sources.keyspace, { try file.value(of: $0) }) {
-      try write(rows.map { ($0.key, $0.value) }, in: file)
-    }
+    for key in leasedKeys.sorted() { try writer.write([(key, nil)]) }
+    for change in controlChanges { try writer.write([change]) }
 
     file.header.skipped.append(Revision(report.revision.rawValue + 1)...lastSkippedRevision)
-    file.header.base = ownRevision.rawValue
-    try file.finish(floor: floor)
-
-    report.keys = file.header.liveKeys
-    report.goesOnAfter = ownRevision
+    try file.releaseMemory()
+    report.writer = writer
   }
 
   /// Returns the writes that turn the cluster metadata at the recovery point into the new cluster's initial metadata.

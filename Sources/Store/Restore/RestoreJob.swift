@@ -29,8 +29,10 @@ package struct RestoreJob {
     case revision(Revision)
   }
 
-  /// Reads a row of a restored state.
-  package typealias RowReader = (Key) throws -> Value?
+  /// The rows of one revision that the restore adds.
+  package typealias Rows = [(key: Key, value: Value)]
+  /// Reads a range of a keyspace's restored state.
+  package typealias RowReader = (String, KeyRange) throws -> [KeyValue]
 
   /// The outcome for one keyspace.
   package struct KeyspaceOutcome {
@@ -38,6 +40,8 @@ package struct RestoreJob {
     /// The name of the chosen source. It is empty if the keyspace was left out.
     package var source = ""
     var series: SeriesName?
+    /// The state file's writer, until that file is complete.
+    var writer: RestoreWriter?
     /// The revision that was restored, and the time of the last change at or before it.
     package var revision = Revision.zero
     package var time: WallTime?
@@ -106,12 +110,11 @@ package struct RestoreJob {
   /// Receives the name of a keyspace or its index, the number of rows read so far, and their total if that is known.
   package var progress: (String, Int, Int?) -> Void = { _, _, _ in }
   /// Called with the keyspace and the rows of each revision that the restore discards because it is after the recovery
-  /// point. It can return a row to add to the restored state, which stops a retry of the discarded request from running
-  /// again.
-  package var undoRows: (String, [StateRow]) throws -> (key: Key, value: Value)? = { _, _ in nil }
-  /// Called with a keyspace once all its later revisions have gone to `undoRows`. It returns rows to add to the restored
-  /// state, with one array for each revision.
-  package var laterRows: (String, RowReader) throws -> [[(key: Key, value: Value)]] = { _, _ in [] }
+  /// point. It returns rows to add to the restored state, such as one that stops a retry of the discarded request.
+  package var undoRows: (String, [StateRow]) throws -> Rows = { _, _ in [] }
+  /// Called once the later revisions of all keyspaces have gone to `undoRows`, unless this is a dry run. It returns
+  /// revisions to add to the restored states.
+  package var laterRows: (RowReader) throws -> [(keyspace: String, rows: Rows)] = { _ in [] }
   /// Called with the keyspace, idempotency key and revision of each request that was applied after the recovery point.
   package var undoRequest: (String, Identifier, Revision) throws -> Void = { _, _, _ in }
   /// Called with the later clusters and the cluster to restore, before any row of a later cluster is read. It throws to
@@ -177,7 +180,7 @@ package struct RestoreJob {
     guard compromised == nil else { return [:] }
     var dryRun: RestoreJob = self
     dryRun.isPlan = true
-    dryRun.undoRows = { _, _ in nil }
+    dryRun.undoRows = { _, _ in [] }
     dryRun.undoRequest = { _, _, _ in }
     let series: [BackupSeries] = selectedSeries(of: ControlKey.keyspace, in: cluster)
     let access = try dryRun.restore(ControlKey.keyspace, series, survivors, later, in: directory).access
@@ -195,6 +198,8 @@ package struct RestoreJob {
       reports.insert(report, at: 0)
     }
 
+    if !isPlan { try finish(&reports) }
+
     // Cap `completeUntil` at the time of the cluster's last write, because a node's clock may have been fast.
     guard let lastChange = reports.map(\.lastKnownChange).latest, lastChange != .zero else { return reports }
     for index in reports.indices {
@@ -202,6 +207,20 @@ package struct RestoreJob {
       reports[index].completeUntil = [claimed, lastChange].earliest
     }
     return reports
+  }
+
+  /// Completes the state files. They stay open until now, because a protection in one keyspace can cover rows of another.
+  private func finish(_ reports: inout [KeyspaceOutcome]) throws {
+    func writer(of keyspace: String) -> RestoreWriter? { reports.first { $0.keyspace == keyspace }?.writer }
+    for (keyspace, rows) in try laterRows({ try writer(of: $0)?.file.rows(in: $1) ?? [] }) {
+      try writer(of: keyspace)?.write(rows.map { ($0.key, $0.value) })
+    }
+    for index in reports.indices {
+      guard let writer = reports[index].writer.take() else { continue }
+      try writer.finish()
+      reports[index].keys = writer.file.header.liveKeys
+      reports[index].goesOnAfter = writer.revision
+    }
   }
 
   // MARK: Gathering the sources

@@ -31,7 +31,7 @@ struct UndoneRequestsFileTests {
       let later = try await keyspace.changes(query, options: ReadOptions()).page.rows
       var kept = rows.map { (key: $0.key, value: $0.value ?? "") }
       for (_, revision) in Dictionary(grouping: later, by: \.revision).sorted(by: { $0.key < $1.key }) {
-        if let marker = try tally.add("\(nation)", revision) { kept.append(marker) }
+        kept += try tally.add("\(nation)", revision)
       }
       keyspace.damage([.delete(.all, wantsPrevious: false)])
       for row in kept { keyspace.damage([.put(key: row.key, value: row.value, wantsPrevious: false)]) }

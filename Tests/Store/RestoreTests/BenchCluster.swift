@@ -109,9 +109,9 @@ final class BenchCluster {
     job.confirm = { later, _ in asked += later.map(\.id) }
     job.undoRequest = { _, id, _ in listed.append(id) }
     job.undoRows = { _, rows in
-      guard let record = rows.first(where: { $0.key.bytes.starts(with: "rq/".utf8) }) else { return nil }
+      guard let record = rows.first(where: { $0.key.bytes.starts(with: "rq/".utf8) }) else { return [] }
       listed.append(try #require(Identifier(String(decoding: record.key.bytes.dropFirst(3), as: UTF8.self))))
-      return (record.key, "undone")
+      return [(record.key, "undone")]
     }
     try change(&job)
 

@@ -135,7 +135,7 @@ struct SurvivorTests {
       $0.repositories = try BackupRepository.inSight(of: [try bench.open().directory], files: bench.mount)
       $0.undoRows = { _, rows in
         undone += rows.map(\.key)
-        return nil
+        return []
       }
     }
     #expect(report.source == "wales-1" && undone == ["2/1", "3/1"])

@@ -17,8 +17,9 @@ enum BackupVerifyCommand {
       with the digests that the nodes recorded, and saves the result in the repository for 'quartet backup prune'. \
       Only a test restore shows that the backups can be used, and up to what time.
 
-      With --index-keys as well, it checks that this key file opens the restored rows, and has the retired keys that the \
-      oldest recovery point needs. It warns if a writer's newest backups are encrypted to another key than the other writers', or than the first of --key.
+      With --index-keys as well, it checks that this key file opens the restored rows, and has the retired keys that \
+      the oldest recovery point needs. It warns if a writer's newest backups are encrypted to another key than the \
+      other writers', or than the first of --key.
 
       If the repository holds several clusters, --cluster-id names the running one, to which --max-age and the key file \
       apply. Without it, any cluster can satisfy --max-age, and the key file must fit the one that wrote last. Exit \
@@ -182,13 +183,14 @@ enum BackupVerifyCommand {
     }
     if let keyFile {
       let states = try RestoredStateReader(in: work.path)
-      let misfits =
-        try states.misfits(of: keyFile, readsAllRows: true) + states.missingRetiredKeys(of: keyFile, repository)
+      let misfits = try states.misfits(of: keyFile, readsAllRows: true)
+      // A lost retired key does not prevent pruning, which removes the recovery points that need it.
+      let problems = try misfits + states.missingRetiredKeys(of: keyFile, repository)
       if isFormer {
         // A restore leaves the former cluster's backups behind, and a later rotation retires the key that they need.
-        verdict.notes += misfits.map { "for the former cluster \(repository.cluster), \($0)" }
+        verdict.notes += problems.map { "for the former cluster \(repository.cluster), \($0)" }
       } else {
-        verdict.faults += misfits.map { ArchiveError(.wrongKey, $0) }
+        verdict.faults += problems.map { ArchiveError(.wrongKey, $0) }
       }
       // If the key file does not match the restored data, do not record the test restore as successful. Such a record
       // lets `backup prune` delete older backups, which could be the only ones that this key file decrypts.

@@ -31,11 +31,11 @@ final class UndoneRequestCounter {
 
   /// Records one revision that the restore undoes, given the rows that it wrote. If an encounter operation wrote them,
   /// returns a row to store in the restored cluster. That row marks the request as undone, so that a client's retry
-  /// does not run it again.
-  func add(_ keyspace: String, _ stored: [StateRow]) throws -> (key: Key, value: Value)? {
+  /// does not run it again. Entries of the access log are returned as they are, because those reads have happened.
+  func add(_ keyspace: String, _ stored: [StateRow]) throws -> [(key: Key, value: Value)] {
     guard let nation = Nation(keyspace) else {
       protections.add(systemRows: stored)
-      return nil
+      return []
     }
     var rows = stored
     for (place, row) in stored.enumerated() {
@@ -44,7 +44,10 @@ final class UndoneRequestCounter {
     try list?.keepDetails(rows, of: nation)
     let found: UndoneOperation? = UndoneOperation(rows, in: nation)
     protections.add(rows, of: found, in: nation)
-    guard let operation = found else { return nil }
+    guard let operation = found else {
+      return UndoneOperation.areAccesses(rows, in: nation)
+        ? stored.compactMap { row in row.value.map { (row.key, $0) } } : []
+    }
 
     if operation.name == UndoneOperation.unreadableName {
       guard hasKeyFile else {
@@ -58,12 +61,10 @@ final class UndoneRequestCounter {
     requests += 1
     for effect in operation.effects { effects[effect, default: 0] += 1 }
     try list?.add(operation, in: nation, firstRow: rows[0])
-    guard let (key, marker) = operation.marker else { return nil }
+    guard let (key, marker) = operation.marker else { return [] }
     let record = stored.first { $0.key == key }?.value
-    return (
-      key,
-      record?.isEncrypted == true ? RowCipher(keys, of: nation).stored(marker.bytes, at: key, like: record) : marker
-    )
+    let isEncrypted = record?.isEncrypted == true
+    return [(key, isEncrypted ? RowCipher(keys, of: nation).stored(marker.bytes, at: key, like: record) : marker)]
   }
 
   /// Records an undone key-value write that had a request id.

@@ -34,8 +34,8 @@ private struct AccessLogState {
   var queues: [Nation: PendingAccessQueue] = [:]
   /// Recent accesses with their times, for deduplication. `young` covers the current period, and `old` the previous
   /// one.
-  var young: [Access: ContinuousClock.Instant] = [:]
-  var old: [Access: ContinuousClock.Instant] = [:]
+  var young: [Access: (at: ContinuousClock.Instant, shown: String)] = [:]
+  var old: [Access: (at: ContinuousClock.Instant, shown: String)] = [:]
   var youngSince: ContinuousClock.Instant = .now
   var dropped: Int = 0
 }
@@ -84,8 +84,8 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
   public var isFailing: Bool { state.withLock { $0.queues.values.contains(where: \.isFailing) } }
   public var droppedCount: Int { state.withLock { $0.dropped } }
 
-  /// Queues an access for writing. Identical accesses are logged once in ten minutes. That comparison ignores `shown`,
-  /// except for multi-patient lists. A break-glass access (to a restricted record) goes to the front of the queue.
+  /// Queues an access for writing. Identical accesses are logged once in ten minutes. Those of one patient that differ
+  /// only in `shown` add one more entry, which says so. A break-glass access goes to the front of the queue.
   /// - Returns: false if the access is such a duplicate.
   @discardableResult
   public func note(_ given: Access) -> Bool {
@@ -95,16 +95,19 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
     access.breakGlass = given.breakGlass?.shortened(to: TextLimit.name)
     let isUrgent = access.breakGlass != nil
     var name = access
-    if case .everybody = access.subject {} else { name.shown = "" }
+    if case .everybody = access.subject {} else if access.shown != Access.further { name.shown = "" }
     let now = ContinuousClock.now
-    var isKept = true
+    var (isKept, showsMore) = (true, false)
     let isNew = state.withLock { state in
-      if let last = state.young[name] ?? state.old[name], now - last < Self.repeatPeriod { return false }
+      if let last = state.young[name] ?? state.old[name], now - last.at < Self.repeatPeriod {
+        showsMore = last.shown != access.shown
+        return false
+      }
       if now - state.youngSince > Self.repeatPeriod || state.young.count >= waitingMax {
         state.old = exchange(&state.young, with: [:])
         state.youngSince = now
       }
-      state.young[name] = now
+      state.young[name] = (now, access.shown)
       var queue = state.queues.removeValue(forKey: access.subject.nation) ?? PendingAccessQueue()
       if queue.waiting.count >= waitingMax {
         // The queue is full. Prefer to drop an ordinary read, so that a flood of them cannot evict a break-glass
@@ -128,6 +131,10 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
     // Like any access, this notice is logged once in ten minutes, which also ends the recursion.
     if !isKept {
       note(.gap(in: access.subject.nation, "a server cannot keep accesses on its disk, so a crash would lose some"))
+    }
+    if showsMore {
+      access.shown = Access.further
+      note(access)
     }
     return isNew
   }
@@ -270,6 +277,8 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
 }
 
 extension Access {
+  fileprivate static let further: String = "more of the same types"
+
   /// An entry that says that the log may lack others.
   fileprivate static func gap(in nation: Nation, _ text: String) -> Access {
     let writer = Agent(user: "", role: "", organisation: "", software: "quartet \(Versions.program)")

@@ -53,6 +53,15 @@ package struct UndoneOperation {
   /// The row to store instead of the request record, so that a retry is refused. Nil if a retry is harmless.
   package let marker: (key: Key, value: Value)?
 
+  /// Returns whether the decrypted rows of one revision are new entries of the access log.
+  package static func areAccesses(_ rows: [StateRow], in nation: Nation) -> Bool {
+    guard case .request(let text)? = LibraryWriteKind(rows), let id = Identifier(text),
+      let bytes = rows.first(where: { $0.key == Keys.request(id) })?.value?.bytes
+    else { return false }
+    return RequestRecord(bytes, request: id, home: nation)?.operation == Access.operation
+      && rows.allSatisfy { Keys.requests.contains($0.key) || $0.key.bytes.starts(with: "ix/au/".utf8) }
+  }
+
   /// Derives the operation from the rows of one revision. Returns nil unless they include a new request record.
   /// - Parameter rows: decrypted rows, with placeholders for values that could not be decrypted.
   package init?(_ rows: [StateRow], in nation: Nation) {

@@ -51,6 +51,14 @@ package struct LegalHoldStore: Sendable {
     return ResourceID(parts[3]).map { ResourceAddress(R4.Patient.type, $0, in: nation) }
   }
 
+  /// The keys of all holds.
+  package static var range: KeyRange { KeyRange(prefix: Key(prefix)) }
+
+  /// Returns the key of the same hold on another record.
+  package static func key(of hold: Key, on patient: ResourceAddress) -> Key {
+    Key(prefix(of: patient) + (hold.parts.last ?? ""))
+  }
+
   /// - Parameter records: nil for everybody's holds.
   package func list(of records: [ResourceAddress]?) async throws -> [LegalHold] {
     var holds: [LegalHold] = []

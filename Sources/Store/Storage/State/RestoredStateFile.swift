@@ -114,11 +114,23 @@ package final class RestoredStateFile {
     return try writing { (_, rows, _) throws(SQLiteError) in try rows.head(key) }
   }
 
-  package func value(of key: Key) throws(StorageError) -> Value? {
+  package func rows(in range: KeyRange) throws(StorageError) -> [KeyValue] {
     precondition(isIndexed, "a restored state is read before it was indexed")
     return try writing { (_, rows, _) throws(SQLiteError) in
-      guard let id = try rows.index.alive(key, at: .last) else { return nil }
-      return try rows.item(key, id, keysOnly: false).value
+      var scan = try LiveScan(rows.index, range, upTo: .last, reverse: false)
+      defer { scan.finish() }
+      var items: [KeyValue] = []
+      while let (key, id) = try scan.next() { items.append(try rows.item(key, id, keysOnly: false)) }
+      return items
+    }
+  }
+
+  /// Empties SQLite's cache, for the time in which another keyspace is restored.
+  package func releaseMemory() throws(StorageError) {
+    try writing { (connection, _, _) throws(SQLiteError) in
+      try connection.commit()
+      try connection.execute("PRAGMA shrink_memory")
+      try connection.begin()
     }
   }
 

@@ -43,6 +43,18 @@ struct AccessLogTests {
     #expect(try await desk.check().faults.filter { !$0.isNote } == [])
   }
 
+  @Test("An entry that names one resource never stands alone for reads of others", arguments: [1, 2, 9])
+  func furtherResources(count: Int) async throws {
+    let patient = try await ward.openCall().patient
+    let log = AccessLog(ward.store)
+    for number in Array(0..<count) + [0] {
+      log.note(Access(to: .patient(patient, near: .england), by: Ward.agent, shown: "Observation/\(number)"))
+    }
+    try await log.flush(timeout: patience)
+    let shown = try await ward.store.accesses(to: patient).filter(\.isRead).flatMap(\.subjects).sorted()
+    #expect(shown == ["Observation/0"] + (count == 1 ? [] : ["more of the same types"]))
+  }
+
   @Test("A batch whose answer is lost is listed once, and a silent nation holds up no other")
   func resending() async throws {
     let english = try await ward.openCall().patient

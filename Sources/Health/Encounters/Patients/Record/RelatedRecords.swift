@@ -19,16 +19,9 @@ extension RecordReader {
 
   static var relatedMax: Int { 64 }
 
-  /// A match by demographics alone must cover all fields of one of these sets. Accepting any three fields would also
-  /// match relatives and namesakes.
-  private static var identifyingFieldSets: [Set<Int>] {
-    let (given, family, born, postcode) = (0, 1, 2, 4)
-    return [[family, born], [given, born, postcode], [given, family, postcode]]
-  }
-
   /// Returns the ranges that ``related(to:merged:besides:callers:suspected:having:)`` reads, so that they can be read ahead.
   func ranges(relating patient: R4.Patient) -> [KeyRange] {
-    numberRanges(of: patient) + searches(for: patient).flatMap(\.ranges)
+    RelationSearch(patient, store.secrets, at: store.clock()).ranges
   }
 
   /// Finds other Patient records that certainly or possibly describe the same person as `patient`, but have not been
@@ -50,11 +43,12 @@ extension RecordReader {
     var identity = PersonIdentity(patient: patient.json, at: store.clock())
     for record in merged { identity.add(record.identity) }
     let described = [patient] + merged.filter(\.identity.isKnown).prefix(4).map(\.resource)
-    _ = try await rows(described.flatMap(ranges(relating:)))
-    let holders = try await rows(described.flatMap(numberRanges)).compactMap { nation, row in
+    let searches = described.map { RelationSearch($0, store.secrets, at: store.clock()) }
+    _ = try await rows(searches.flatMap(\.ranges))
+    let holders = try await rows(searches.flatMap(\.numberRanges)).compactMap { nation, row in
       row.key.lastPart.flatMap { ResourceID($0, at: nation) }
     }
-    let alike = described.flatMap(searches).flatMap(alike)
+    let alike = searches.flatMap { $0.alike(in: rowsRead) }
     var seen = own
     let named = callers + suspected + alike
     let candidates = (holders + named).filter { seen.insert(Person(id: $0, home: $0.home)).inserted }
@@ -106,40 +100,6 @@ extension RecordReader {
       if !others.allSatisfy({ $0.record.identity.sharesNumberBeyondDoubt(with: own) }) { one.isCertain = false }
       if !own.hasNameOrBirthDate, strangers.contains(where: own.sharesNumberBeyondDoubt) { one.isCertain = false }
       return one
-    }
-  }
-
-  private func numberRanges(of patient: R4.Patient) -> [KeyRange] {
-    patient.numbers(at: store.clock()).map { Keys.patients(ofNumber: store.secrets.code(of: $0.number)) }
-  }
-
-  /// Returns the demographic searches to run for a patient. The date of birth is also tried with day and month swapped,
-  /// a common mistake. Dates of birth are indexed together with the gender, so an unknown gender is tried as both
-  /// female and male.
-  private func searches(for patient: R4.Patient) -> [PatientSearch] {
-    let details = patient.demographics
-    guard details.given != nil || details.family != nil else { return [] }
-    var dates = [details.birthDate]
-    if let parts = details.birthDate?.split(separator: "-"), parts.count == 3, parts[1] != parts[2], parts[2] <= "12" {
-      dates.append("\(parts[0])-\(parts[2])-\(parts[1])")
-    }
-    let both: [String?] = ["female", "male"]
-    let genders = details.birthDate == nil || both.contains(details.gender) ? [details.gender] : both
-    return dates.flatMap { date in
-      genders.map { gender in
-        var variant = patient
-        variant.json.setMember("birthDate", to: .text(date))
-        variant.json.setMember("gender", to: .text(gender))
-        return PatientSearch(variant.spelled, store.secrets)
-      }
-    }.filter(\.isPossible)
-  }
-
-  private func alike(_ search: PatientSearch) -> [ResourceID] {
-    Nation.allCases.flatMap { nation in
-      search.agreements(in: rowsRead[nation] ?? [:])
-        .filter { Self.identifyingFieldSets.contains(where: $0.value.isSuperset) }
-        .keys.sorted().compactMap { ResourceID($0, at: nation) }
     }
   }
 
