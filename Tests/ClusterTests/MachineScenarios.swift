@@ -87,7 +87,7 @@ extension ClusterScenarios {
       try await machines.shell("mv pki/root.key root.offline")
     }
 
-    /// Rotates the data key, and then checks that the kit has lost nothing.
+    /// Rotates the data key, and then checks that neither that nor a repeated set-up takes anything from the kit.
     private func rotate(_ machines: Machines) async throws {
       let waiting = try await machines.shell(
         """
@@ -104,6 +104,19 @@ extension ClusterScenarios {
         stat -c %a recovery-kit.tar all-keys.json
         """)
       #expect(counts == "1\n1\n2\n600\n600\n")
+      let repeats = try await machines.shell(
+        """
+        mkdir aside
+        for files in all-keys.json 'backup.key backup.pem' storage; do
+          mv $files aside
+          quartet-deploy up > /dev/null || echo "exit code $?"
+          mv aside/* .
+        done
+        cp nodes.topology aside && sed -i /^backups/d nodes.topology
+        quartet-deploy up > /dev/null || echo "exit code $?"
+        mv aside/* .
+        """)
+      #expect(repeats == "exit code 66\nexit code 66\nexit code 66\nexit code 77\n")
     }
 
     /// Signs in a dispatcher, as in the manual. `--long year` covers monitoring and timers.
