@@ -408,12 +408,12 @@ tests:
     interval: 1m
     input_series:
       - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x14}
-      - {series: 'quartet_peer_connected{job="q", instance="a", peer="b"}', values: 1x5}
-      - {series: 'quartet_peer_connected{job="q", instance="a", peer="c"}', values: 0x5}
-      - {series: 'quartet_peer_connected{job="q", instance="b", peer="a"}', values: 1x5}
-      - {series: 'quartet_peer_connected{job="q", instance="b", peer="c"}', values: 0x5}
-      - {series: 'quartet_peer_connected{job="q", instance="c", peer="a"}', values: 0x5}
-      - {series: 'quartet_peer_connected{job="q", instance="c", peer="b"}', values: 0x5}
+      - {series: 'quartet_peer_responding{job="q", instance="a", peer="b"}', values: 1x5}
+      - {series: 'quartet_peer_responding{job="q", instance="a", peer="c"}', values: 0x5}
+      - {series: 'quartet_peer_responding{job="q", instance="b", peer="a"}', values: 1x5}
+      - {series: 'quartet_peer_responding{job="q", instance="b", peer="c"}', values: 0x5}
+      - {series: 'quartet_peer_responding{job="q", instance="c", peer="a"}', values: 0x5}
+      - {series: 'quartet_peer_responding{job="q", instance="c", peer="b"}', values: 0x5}
     promql_expr_test:
       - expr: *firing
         eval_time: 5m

@@ -289,7 +289,8 @@ extension ClusterScenarios {
       let markers = ["zqRcomplaint", "zqOcomplaint"].flatMap { marker in
         (0..<3).compactMap { JSONValue.base64(Array(marker.utf8.dropFirst($0).prefix(9))).string }
       }
-      let readers = ["node", "administrator", "records", "auditor", "serve"]
+      // The tokens' clinical roles, such as `records`, allow nothing here.
+      let readers = ["node", "administrator", "auditor"]
       let routes =
         Route.allCases.map { ($0, "q0") }
         + Route.allCases.filter { Self.expectation(of: $0, "").showsRows }.map { ($0, "r/") }

@@ -54,7 +54,7 @@ struct RouteExpectations {
     let table = [
       "administrator": all, "records": all, "serve": all, "auditor": all,
       "call-handling": all.subtracting([.drug]), "dispatch": all.subtracting([.drug]), "booking": ofPatientsAndCalls,
-      "prescribing": ofPatientsAndCalls.union([.finding, .allergy, .drug]),
+      "prescribing": ofPatientsAndCalls.union([.finding, .allergy, .drug]), "safety-reader": [.drug],
     ]
     return try #require(table[role], "the role \(role) has no expectation")
   }

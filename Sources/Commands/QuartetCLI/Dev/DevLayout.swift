@@ -37,8 +37,10 @@ struct DevLayout: Hashable, Sendable {
   /// Throws if starting these nodes would replace or remove a file that dev did not make, such as the cluster file of
   /// a production cluster.
   func requireOwnFiles(for nodes: [String]) throws(CommandFailure) {
-    let listed = (try? ClusterFile(parsing: try LocalFiles.contents(of: clusterFile)))?.nodes.map(\.name)
-    let hasOwnCluster: Bool = listed?.allSatisfy(isOwn) ?? nodes.contains(where: isOwn)
+    let file: ClusterFile? = try? ClusterFile(parsing: try LocalFiles.contents(of: clusterFile))
+    // A copy of a cluster without TLS may have only its nodes' data.
+    let isOwnNode: (String) -> Bool = { isOwn($0) || file?.tls == nil && LocalFiles.exists(data($0)) }
+    let hasOwnCluster: Bool = file?.nodes.map(\.name).allSatisfy(isOwnNode) ?? nodes.contains(where: isOwn)
     let others: [String] =
       (hasOwnCluster ? [] : [clusterFile, rulesFile]) + nodes.filter { !isOwn($0) }.map(settings)
     guard let path = others.first(where: LocalFiles.exists) else { return }
