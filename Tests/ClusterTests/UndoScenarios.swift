@@ -20,7 +20,7 @@ extension ClusterScenarios {
         let file = lab.directory + "/day.ndjson"
         try await lab.does("generate", "--encounters", Lab.isLong ? "1800" : "100", "--out", file)
         try await lab.does("fhir", "import", file)
-        try await lab.grantEverything(to: "b/service/booking")
+        try await lab.grantEverything(to: "b/service/booking", "c/service/")
         let files = try pki.issue("b", "service/booking")
         let stolen = try QuartetClient(clusterFile: lab.clusterFile, options: .init(tls: files))
         defer { stolen.close() }
