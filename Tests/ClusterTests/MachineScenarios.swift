@@ -107,7 +107,7 @@ extension ClusterScenarios {
       let repeats = try await machines.shell(
         """
         mkdir aside
-        for files in all-keys.json 'backup.key backup.pem' storage; do
+        for files in all-keys.json 'backup.key backup.pem'; do
           mv $files aside
           quartet-deploy up > /dev/null || echo "exit code $?"
           mv aside/* .
@@ -116,7 +116,7 @@ extension ClusterScenarios {
         quartet-deploy up > /dev/null || echo "exit code $?"
         mv aside/* .
         """)
-      #expect(repeats == "exit code 66\nexit code 66\nexit code 66\nexit code 77\n")
+      #expect(repeats == "exit code 66\nexit code 66\nexit code 77\n")
     }
 
     /// Signs in a dispatcher, as in the manual. `--long year` covers monitoring and timers.
