@@ -118,7 +118,8 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
         if queue.dropTicket == nil {
           queue.dropTicket = journal?.add(.drops("some", in: access.subject.nation), at: Clock.wall())
         }
-        journal?.release([queue.waiting.removeFirst().ticket], isStored: false)
+        let dropped = queue.waiting.removeFirst()
+        journal?.release([dropped.ticket], isStored: false)
         queue.unreportedDrops += 1
         state.dropped += 1
       }

@@ -30,7 +30,8 @@ final class DefaultKeyTests {
     let keys = (0...5).map { JSONValue.string(String(repeating: "\(digit)\($0)", count: 32)) }
     let members = zip(Nation.allCases.map(\.description) + ["demographics"], keys).map { JSONMember($0, $1) }
     try LocalFiles.replace(
-      path, with: [0xEF, 0xBB, 0xBF] + JSONValue.object(members + [JSONMember("data", [keys[5]])]).serialized())
+      path, with: [0xEF, 0xBB, 0xBF] + JSONValue.object(members + [JSONMember("data", [keys[5]])]).serialized(),
+      mode: 0o600)
   }
 
   private func store(file: String?, usesTLS: Bool = true) -> EncounterStore<MemoryKeyspace> {
