@@ -1,3 +1,4 @@
+import QuartetAdministration
 import QuartetBase
 import QuartetClientCore
 import QuartetModel
@@ -64,12 +65,13 @@ final class OverloadRun {
     for client in world.clients.indices {
       // With a width of zero, a client makes no call of its own.
       let machine = world.newMachine(client, width: 0, isRoaming: false)
-      machine.caller = isShared ? Caller(try #require(Principal("a/node/node-1"))) : nil
+      machine.caller = isShared && client == 0 ? Caller(try #require(Principal("a/node/node-1"))) : nil
       machine.onFinish = { [unowned self] id, result in handlers.removeValue(forKey: id)?(result) }
       world.clients[client].machine = machine
       world.tell(client, .started)
     }
     pass(.seconds(3))
+    if isShared { try grantRole() }
     for node in world.nodes { node.timePerWork = Self.timePerWork * (node.nation == .wales ? slowestFactor : 1) }
     for start in stride(from: 0, to: Self.keys, by: 128) {
       try perform(Transaction(success: (start..<start + 128).map { Self.put("k/\($0)") }))
@@ -80,6 +82,21 @@ final class OverloadRun {
       try perform(transaction(of: kind))
       work[kind] = leader.workApplied - before
     }
+  }
+
+  /// Lets the services write, with the default share. Client 1 has no certificate, so it needs no role for this.
+  private func grantRole() throws {
+    let changes: [ControlRows.Change] = [
+      .grant("a/person/first", roles: ["administrator"]), .role(Role("writer", [Right(.deleteRanges, "")])),
+      .grant("a/service/", roles: ["writer"]),
+    ]
+    let (id, write) = (world.workload.nextCall(), Write(.transaction(ControlRows().transaction(changes))))
+    var result: Result<ClientReply, CallFailure>?
+    handlers[id] = { result = $0 }
+    world.tell(1, .call(CallID(id), Call(.write(keyspace: "system", write), timeout: .seconds(6))))
+    while result == nil { world.step() }
+    _ = try #require(result).get()
+    pass(.seconds(3))
   }
 
   private var leader: SimulatedNode {
