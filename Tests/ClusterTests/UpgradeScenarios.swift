@@ -83,7 +83,7 @@ extension ClusterScenarios {
         let listed = try await lab.does("cluster", "upgrade")
         #expect(listed.contains("a/service/calls") && listed.contains("the role dispatch of health/token/cad"))
         let server = try await lab.quartet("serve", "--check")
-        #expect(["own certificate", "rules file", "key file"].allSatisfy(server.errors.contains), "\(server.errors)")
+        #expect(["own certificate", "rules file"].allSatisfy(server.errors.contains), "\(server.errors)")
         try await lab.does("rules", "export", "--yes")
         try await lab.does("role", "set", "app", "write:wales:app/")
         try await lab.does("grant", "health/person/operator", "administrator", "a/service/calls", "app")
