@@ -53,7 +53,7 @@ private struct ArchivedCall {
       json("encounter dispatch \(call) --service england/RX6 --priority C3 --to bandstand \(desk)")["task"])
     let moved = try await id(json("dispatch mutual-aid \(task) --to-service wales/RT4 --reason nearer")["task"])
     try await run("encounter allocate \(moved) --unit A1")
-    try await run("dispatch unit \(moved) --unit A1 --status clear")
+    for status in ["on-scene", "clear"] { try await run("dispatch unit \(moved) --unit A1 --status \(status)") }
     let slots = try await json(
       "appointment publish --nation england --dos-service 2000001 --name care --from 2024-01-10T09:00:00Z --slots 2")
     let booking = try await json("encounter book \(id(slots["slots"]?[0])) --encounter \(call) \(desk)")

@@ -37,7 +37,7 @@ extension ClusterScenarios {
           try await run("dispatch mutual-aid \(task) --to-service wales/RT4 --reason nearer")["task"])
         _ = try await run("encounter allocate \(moved) --unit A1 --user desk-2")
         #expect(try Self.id(try await run("dispatch where wales/RT4 A1")["task"]) == moved)
-        _ = try await run("dispatch unit \(moved) --unit A1 --status clear")
+        for status in ["on-scene", "clear"] { _ = try await run("dispatch unit \(moved) --unit A1 --status \(status)") }
 
         let callback = try Self.id(
           try await run("callback request \(encounter) --service england/X26 --priority callback-1h")["callback"])
@@ -45,7 +45,7 @@ extension ClusterScenarios {
         _ = try await run("callback claim \(callback) --user dr-1")
         _ = try await run("callback complete \(callback) --lease 1 --outcome advice")
 
-        let from = "2026-01-10T09:00:00Z"
+        let from = "2090-01-10T09:00:00Z"
         let published = try await run(
           "appointment publish --nation england --dos-service 2000001 --name care --from \(from) --slots 2")
         let slots = try (published["slots"]?.array ?? []).map { try Self.id($0) }

@@ -156,7 +156,8 @@ extension ClusterScenarios {
           try await lab.client.keyspace("system").get("x").revision,
         ]
         let label = #", "meta": {"security": [{"code": "R"}]}"#
-        _ = try await does("patient", "amend", restricted, "--patient-file", try site.patientFile(label))
+        _ = try await does(
+          "patient", "amend", restricted, "--expect-version", "1", "--patient-file", try site.patientFile(label))
         _ = try await does("patient", "erase", erased, "--reason", "review", "--yes")
         _ = try await does("patient", "hold", held, "--reason", "inquest")
         let history = try await does("fhir", "export", "--nation", "england", "--revision", "\(points[0])")
@@ -220,7 +221,9 @@ extension ClusterScenarios {
           survivors.append(try await register(year + 10, in: "wales"))
           _ = try await does("patient", "merge", old[year], survivors[year - 2])
         }
-        _ = try await does("patient", "amend", survivors[0], "--patient-file", try site.patientFile(born(12) + label))
+        _ = try await does(
+          "patient", "amend", survivors[0], "--expect-version", "2", "--patient-file",
+          try site.patientFile(born(12) + label))
         _ = try await does("patient", "hold", survivors[1], "--reason", "inquest")
         _ = try await does("patient", "erase", survivors[2], "--reason", "review", "--yes")
         _ = try await does("encounter", "list", "--patient", old[5], "--purpose", "curiosity")

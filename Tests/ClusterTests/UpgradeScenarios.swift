@@ -1,5 +1,7 @@
 import QuartetBase
 import QuartetClient
+import QuartetEncounters
+import QuartetJSON
 import QuartetModel
 import QuartetTestSupport
 import QuartetWire
@@ -253,8 +255,11 @@ extension ClusterScenarios {
         try await machines.shell(
           "quartet cluster verify && quartet fhir export --index-keys index-keys.json --out after.ndjson")
         let (before, after) = (machines.directory + "/before.ndjson", machines.directory + "/after.ndjson")
-        let lines = Set(LabFiles.text(of: before).split(separator: "\n"))
-        #expect(lines.count >= 12 && lines == Set(LabFiles.text(of: after).split(separator: "\n")))
+        let exports = try [before, after].map { path in
+          try Set(
+            LabFiles.text(of: path).split(separator: "\n").map { try JSONValue(parsing: String($0)).withoutExportMeta })
+        }
+        #expect(exports[0].count >= 12 && exports[0] == exports[1])
       }
     }
   }

@@ -2,9 +2,10 @@ package import QuartetJSON
 
 /// Turns a resource into valid R4 without inventing or losing anything.
 ///
-/// A faulty part moves, as JSON text, into an extension of the element that held it. A missing status becomes
-/// `unknown`, and any other required element gets a data-absent reason. Empty values are dropped, because they say
-/// nothing.
+/// A code or a boolean whose meaning is evident, such as `Old` or `"true"`, is read as that. Any other faulty part
+/// moves, as JSON text, into an extension of the element that held it, and a faulty modifier takes that element with it.
+/// A missing status becomes `unknown`, and any other required element gets a data-absent reason. Empty values are
+/// dropped, because they say nothing.
 package struct ResourceRepair {
   /// A change that the resource's author should know of. The path holds no value of the resource.
   package enum Change: Hashable, Sendable {
@@ -20,6 +21,8 @@ package struct ResourceRepair {
     "QuestionnaireResponse.status": "in-progress", "CarePlan.intent": "plan",
   ]
   private static let expiringTypes: Set<String> = ["Identifier", "HumanName", "Address", "ContactPoint"]
+  /// The fields without which their element would mean something else.
+  private static let modifiers: Set<String> = ["use", "comparator", "modifierExtension", "doNotPerform"]
   private static let absence: JSONValue = [
     "extension": [["url": "http://hl7.org/fhir/StructureDefinition/data-absent-reason", "valueCode": "unknown"]]
   ]
@@ -46,6 +49,11 @@ package struct ResourceRepair {
     changes = repaired.kept == Optional.none ? [] : repaired.changes
   }
 
+  /// Returns the extension that keeps a faulty field as text.
+  package static func invalidPart(_ field: JSONMember) -> JSONValue {
+    ["url": .string(extensionURL), "valueString": .string(JSONValue.object([field]).text())]
+  }
+
   // MARK: Values
 
   private static func repair(_ value: JSONValue, as content: Schema.Content, at path: String) -> Repaired {
@@ -55,6 +63,9 @@ package struct ResourceRepair {
       if primitive.fault(of: value) == nil, codes?.set.contains(value.string ?? "") != false {
         return Repaired(kept: value)
       }
+      let word: String = value.string?.lowercased().filter { !$0.isWhitespace } ?? ""
+      if codes?.set.contains(word) == true { return Repaired(kept: .string(word)) }
+      if let flag = Bool(word), primitive.fault(of: .bool(flag)) == nil { return Repaired(kept: .bool(flag)) }
       return .moving(value, at: path)
     case .object(let place): return repair(object: value, Schema.r4.shapes[place], at: path)
     case .resource:
@@ -105,6 +116,7 @@ package struct ResourceRepair {
     var changes: [Change] = []
     // The name under which each element is present. R4 allows only one type of a choice.
     var present: [Int: String] = [:]
+    var hasFaultyModifier: Bool = false
     for member in members {
       let name: String = String(member.name.trimmingPrefix("_"))
       let memberPath: String = Walk.shown(member.name).isEmpty ? path : "\(path).\(member.name)"
@@ -117,8 +129,8 @@ package struct ResourceRepair {
       }
       if let value = part.kept { kept.append(JSONMember(member.name, value)) }
       if let value = part.faulty {
-        let text: String = JSONValue.object([JSONMember(member.name, value)]).text()
-        moved.append(["url": .string(extensionURL), "valueString": .string(text)])
+        moved.append(invalidPart(JSONMember(member.name, value)))
+        if modifiers.contains(member.name), shape.members[member.name] != nil { hasFaultyModifier = true }
       }
       changes += part.changes
     }
@@ -126,6 +138,16 @@ package struct ResourceRepair {
     // Without the end of its period, a former number, name or address would pass for the current one.
     if expiringTypes.contains(shape.name), changes.contains(.moved(path: "\(path).period.end")) {
       return .moving(value, at: path)
+    }
+
+    if hasFaultyModifier {
+      guard shape.isResource else { return .moving(value, at: path) }
+      // A resource cannot move, so its status does, which leaves it in no list of open work.
+      if let place = kept.firstIndex(where: { $0.name == "status" }), let known = shape.members["status"] {
+        moved.append(invalidPart(kept.remove(at: place)))
+        present[known.element] = nil
+        changes.append(.moved(path: "\(path).status"))
+      }
     }
 
     var object: JSONValue = .object(kept)

@@ -6,7 +6,8 @@ import QuartetModel
 
 /// Exports stored resources as NDJSON. Each keyspace is read at a single revision.
 ///
-/// Resources are written as stored, with two exceptions. If a call was relinked to another patient and one of its
+/// Each resource gets its version, home nation and time in `meta`. It is otherwise written as stored, with two exceptions.
+/// If a call was relinked to another patient and one of its
 /// resources still refers to the old patient, the export substitutes the new one. A reader could not derive that,
 /// because the call's history is not exported. And a resource that an earlier release stored as invalid FHIR is
 /// repaired, so that the export can be imported.
@@ -107,7 +108,7 @@ public struct Exporter<Store: KeyValueStore> {
     return exported
   }
 
-  private typealias Selected = (reference: String, bytes: [UInt8], json: JSONValue)
+  private typealias Selected = (reference: String, head: Key, json: JSONValue)
 
   /// - Parameter silent: the nations that have failed to answer, which are not waited for again.
   private func export(
@@ -123,14 +124,14 @@ public struct Exporter<Store: KeyValueStore> {
       ).value
     }
     silent = links.silent.subtracting([home])
-    for (resource, standing) in zip(selected, standings) {
+    let keys: [Key] = selected.map(\.head)
+    let options: ReadOptions = ReadOptions(timeout: timeout)
+    let heads: [KeyValue?] = keys.isEmpty ? [] : try await store.get(keys, asOf: revision, options: options).value
+    for ((resource, standing), head) in zip(zip(selected, standings), heads) {
       if standing == .unknown { onUnchecked(resource.reference) }
       var json: JSONValue = StoredContent(resource.json).json
       if standing.isMisleading, let subject = standing.subject { json = json.naming(patient: subject) }
-      // Re-serialise a resource that contains line feeds, because an import would take its lines for separate
-      // resources.
-      let line: [UInt8] = json == resource.json && !resource.bytes.contains(0x0A) ? resource.bytes : json.serialized()
-      try write(line + [0x0A])
+      try write(json.exported(from: home, head: head?.value?.bytes).serialized() + [0x0A])
       exported.count += 1
     }
   }
@@ -158,11 +159,11 @@ public struct Exporter<Store: KeyValueStore> {
     }
     let bytes = row.value?.bytes ?? []
     guard let resource = try? JSONValue(parsing: bytes), let type = resource["resourceType"]?.string,
-      let id = resource["id"]?.string, reference == "\(type)/\(id)"
+      let id = ResourceID(resource["id"]?.string ?? ""), reference == "\(type)/\(id)"
     else {
       onDamage(row.key)
       return nil
     }
-    return selection.holds(reference, in: keyspace, resource) ? (reference, bytes, resource) : nil
+    return selection.holds(reference, in: keyspace, resource) ? (reference, Keys.head(type, id), resource) : nil
   }
 }

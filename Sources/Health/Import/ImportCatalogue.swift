@@ -144,6 +144,8 @@ struct ImportCatalogue {
     var digest = Digest.zero
     /// For a nested bundle, the path of the entry that holds it.
     var parentEntry: String?
+    /// For a nested bundle, the index of the one that holds it.
+    var parent: Int?
     /// The home nations that the bundle's resources state or imply.
     var homes: Set<Nation> = []
     var home: Nation? { homes.count == 1 ? homes.first : nil }
@@ -179,6 +181,8 @@ struct ImportCatalogue {
   private var bases: [Int: String] = [:]
   private var namePlaces: [Identifier: Int] = [:]
   private var aliasPlaces: [Identifier: Int] = [:]
+  /// For an alias of a nested bundle, the same alias in the bundle that holds it.
+  private var outerAliases: [Int: Int] = [:]
   /// The node that each alias resolves to: -1 if there is none yet, and -2 if there are several.
   private var aliases: [Int] = []
   /// Resolves a type and id that different resources of the import share. For each such name and input file, holds the
@@ -288,8 +292,13 @@ struct ImportCatalogue {
     let key = Self.aliasKey(text, bundle)
     if let place = aliasPlaces[key] { return place }
     aliases.append(-1)
-    aliasPlaces[key] = aliases.count - 1
-    return aliases.count - 1
+    let place = aliases.count - 1
+    aliasPlaces[key] = place
+    if let parent = bundle.flatMap({ bundles[$0].parent }) {
+      let outer = alias(text, in: parent)
+      outerAliases[place] = outer
+    }
+    return place
   }
 
   func knownAlias(_ text: some StringProtocol, in bundle: Int?) -> Int? { aliasPlaces[Self.aliasKey(text, bundle)] }
@@ -393,7 +402,9 @@ struct ImportCatalogue {
   }
 
   private func plainTarget(of reference: Reference, from input: Int) -> ResolvedReference {
-    for alias in [reference.alias, reference.urn] {
+    var nearest = reference.alias
+    while let inner = nearest, aliases[inner] == -1 { nearest = outerAliases[inner] }
+    for alias in [nearest, reference.urn] {
       guard let alias, aliases[alias] != -1 else { continue }
       return aliases[alias] >= 0 ? .node(aliases[alias]) : .several
     }

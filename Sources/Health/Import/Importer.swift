@@ -312,12 +312,7 @@ public struct Importer<Store: KeyValueStore> {
       return report.store(node.type, at: nation)
     } else {
       var linked: JSONValue = links.stored(entry.resource, as: record, context)
-      if options.sender != nil {
-        for warning in EncounterWarning.ofFutureTime(in: linked, now: writer.clock(), named: item.reference) {
-          warn(place, warning.code.name, warning.message)
-        }
-        linked = linked.withSendersTime(from: linked, now: writer.clock())
-      }
+      if options.sender != nil { linked = linked.withSendersTime(from: linked) }
       if options.replaces, node.type == R4.Encounter.type, node.isPlaceholder, !node.isThere, entry.condition == nil {
         warn(
           place, "notReplaced",

@@ -4,17 +4,6 @@ import QuartetHTTP
 import QuartetJSON
 
 extension RequestContext {
-  /// The operations that create each resource type. An error message suggests them when a plain write is refused.
-  private static let makers: [String: [String]] = [
-    "Task": [RequestAmbulance.name, RequestCallback.name], "ServiceRequest": [RequestAmbulance.name],
-    "Appointment": [BookAppointment.name], "Schedule": [PublishSlots.name],
-    "MedicationRequest": [IssuePrescription.name],
-    "MedicationDispense": [RecordDispense.name, RecordDispense.Supply.name],
-    "QuestionnaireResponse": [RecordTriage.name],
-    "CarePlan": [SetDisposition.name],
-    "Flag": [AmendEncounter.name], "Location": [AmendEncounter.name],
-  ]
-
   private static let versionConditions: [String] = ["If-Match", "If-None-Match"]
 
   private var isGet: Bool { request.method == .get || request.method == .head }
@@ -120,7 +109,9 @@ extension RequestContext {
   private func update(_ type: String, _ id: ResourceID, by writer: FHIRWriter) async throws -> HTTPResponse {
     do { return try await writer.update(type, id) } catch {
       var problem = Problem(error)
-      if Self.makers[type] != nil, [.badRequest, .methodNotAllowed, .conflict].contains(problem.status) {
+      if [.badRequest, .methodNotAllowed, .conflict].contains(problem.status),
+        FHIROperation.all.contains(where: { $0.creates.contains(type) })
+      {
         problem.message += Self.advice(onChanging: type)
       }
       throw problem
@@ -132,8 +123,7 @@ extension RequestContext {
   }
 
   private static func advice(onChanging type: String) -> String {
-    let routes = FHIROperation.all.filter { $0.type == type || Self.makers[type]?.contains($0.name) == true }.map(
-      \.route)
+    let routes = FHIROperation.all.filter { $0.type == type || $0.creates.contains(type) }.map(\.route)
     return routes.isEmpty ? "" : ". These operations change a \(type): \(routes.joined(separator: ", "))"
   }
 

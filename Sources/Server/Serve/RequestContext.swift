@@ -21,6 +21,8 @@ struct RequestContext: Sendable {
   var oversight: AccessRecorder?
   var queues: QueueCache?
   var scheduler: ReadScheduler?
+  /// The `X-Request-ID` of the batch, if this request is one of its entries.
+  var batchID: String?
 
   /// How long to wait for a nation before treating it as unreachable, if the caller accepts a partial or stale result.
   private static let patience: Interval = .seconds(1)
@@ -141,6 +143,7 @@ struct RequestContext: Sendable {
       id, by: try agent(), at: now, correlation: correlation, deadline: timeout,
       expecting: try EntityTags("if-match", of: request)?.single)
     order.isNew = given == nil
+    order.refusal = refusalOfRequestID
     order.ignoresMemberOrder = true
     let ledger = ReadTracker(pass, pins: nil)
     var response: HTTPResponse

@@ -50,13 +50,15 @@ struct NumberTests {
     }
   }
 
-  @Test("A list shows a callback that is due in thousands of years")
+  @Test("A callback that is due in thousands of years is refused")
   func farDeadline() async throws {
     let due = Instant("9999-01-01T00:00:00Z")
     let call = try await region.openCall()
     let asking = RequestCallback(for: call, by: Region.ambulance, Priority(.routine), due: due)
-    let task = try #require(try await region.store.perform(asking, as: region.request).result.task)
-    #expect(try await region.command("callback", "list", "england/RX6").output.contains(task.text))
+    let error = await #expect(throws: EncounterError.self) {
+      try await region.store.perform(asking, as: region.request)
+    }
+    #expect(error?.path == "due")
   }
 
   @Test("A key with the lowest number in the place of a time is named")

@@ -20,7 +20,7 @@ import Testing
 
   /// Returns an English task whose handover to Wales was interrupted: it is marked as being handed over, but not ended.
   private func broken(_ shift: Shift) async throws -> String {
-    let opened = try await shift.json("encounter", "open", "--service", "england/X26")
+    let opened = try await shift.json("encounter", "open", "--service", "england/X26", "--at", "2026-01-10T09:00:00Z")
     let encounter = try #require(try opened["encounter"]?.id())
     try await shift.json("encounter", "open", "--service", "wales/RT4")
     let asked = try await shift.json(words: ["encounter", "dispatch", encounter] + Self.task)

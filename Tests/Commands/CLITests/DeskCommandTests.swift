@@ -22,7 +22,7 @@ import Testing
   }
 
   private func task(_ shift: Shift, _ priority: String, _ more: String...) async throws -> String {
-    let encounter = try await opened(shift)
+    let encounter = try await opened(shift, "england/X26", "--at", "2026-01-10T09:00:00Z")
     let words = ["encounter", "dispatch", encounter, "--service", "england/RX6", "--to", "x", "--priority", priority]
     return try #require(try await shift.json(words: words + more)["task"]?.id())
   }
@@ -62,7 +62,7 @@ import Testing
     #expect(try await shift.run(["dispatch", "where", "england/RX6", "A1"], Recorder()) == .no)
 
     try await shift.json("encounter", "allocate", second, "--unit", "A1", "--user", "desk 2")
-    try await shift.json("dispatch", "reject", second, "--reason", "broken down")
+    try await shift.json("dispatch", "reject", second, "--unit", "A1", "--reason", "broken down")
     #expect(try await queue() == [second])
     try await shift.json("dispatch", "stand-down", second, "--reason", "went by car")
     #expect(try await queue() == [])
@@ -125,17 +125,17 @@ import Testing
   func callbacks() async throws {
     let shift = Shift()
     let encounter = try await opened(shift)
+    let due = "\(FHIRCommands.now().adding(seconds: 3_600))"
     func request() async throws -> String {
       let asked = try await shift.json(
-        "callback", "request", encounter, "--service", "england/X26", "--priority", "callback-1h", "--due",
-        "2026-01-10T10:00:00Z")
+        "callback", "request", encounter, "--service", "england/X26", "--priority", "callback-1h", "--due", due)
       return try #require(try asked["callback"]?.id())
     }
     let callback = try await request()
     #expect(try await shift.text("callback", "list", "england/X26").contains(callback))
     #expect(try await shift.json("callback", "claim", callback, "--user", "dr 1", "--for", "60s")["lease"]?.uint64 == 1)
     try await shift.json(
-      "callback", "put-back", callback, "--lease", "1", "--due", "2026-01-10T11:00:00Z", "--reason", "no answer")
+      "callback", "put-back", callback, "--lease", "1", "--due", due, "--reason", "no answer")
     let late = try await shift.failure("callback", "complete", callback, "--lease", "1", "--outcome", "advice given")
     #expect(late.code != "duplicate" && late.exit == .notApplied)
     #expect(try await shift.json("callback", "claim", callback, "--user", "dr 2")["lease"]?.uint64 == 2)
@@ -151,16 +151,16 @@ import Testing
     func publish(_ nation: String, _ count: String) async throws -> [String] {
       let answer = try await shift.json(
         "appointment", "publish", "--nation", nation, "--dos-service", "2000001", "--name", "Urgent care", "--from",
-        "2026-01-10T09:00:00Z", "--each", "20m", "--slots", count, "--at", "2026-01-09T09:00:00Z")
+        "2090-01-10T09:00:00Z", "--each", "20m", "--slots", count, "--at", "2026-01-09T09:00:00Z")
       let more = try await shift.json(
         "appointment", "publish", "--nation", nation, "--schedule", try #require(try answer["schedule"]?.id()), "--from",
-        "2026-01-11T09:00:00Z")
+        "2090-01-11T09:00:00Z")
       #expect(more["schedule"] == answer["schedule"])
       return try (answer["slots"]?.array ?? []).map { try $0.id() }
     }
     func free(_ nation: String) async throws -> Int {
       let found = try await shift.json(
-        "appointment", "search", "2000001", "--nation", nation, "--at", "2026-01-10T09:00:00Z", "--within", "1h")
+        "appointment", "search", "2000001", "--nation", nation, "--at", "2090-01-10T09:00:00Z", "--within", "1h")
       return found["slots"]?.array?.count ?? -1
     }
     let english = try await publish("england", "4")

@@ -30,7 +30,7 @@ struct DeskRoleTests {
       try await dispatch.json(words: ["dispatch"] + words)
     }
     try await dispatch.json("encounter", "allocate", task, "--unit", "A1")
-    try await dispatch.json("dispatch", "reject", task, "--reason", "a flat tyre")
+    try await dispatch.json("dispatch", "reject", task, "--unit", "A1", "--reason", "a flat tyre")
     try await dispatch.json("dispatch", "move", task, "--to-service", "wales/RT4", "--reason", "nearer")
     let moved = try #require(try await dispatch.json("dispatch", "list", "wales/RT4")["queue"]?[0]?["task"]).id()
     try await dispatch.json("dispatch", "stand-down", moved, "--reason", "went by car")

@@ -100,12 +100,14 @@ import Testing
     try await shift.json("dispatch", "claim", task)
     #expect(
       try await shift.failure("dispatch", "reject", task, "--lease", "1", "--reason", "late").code == "lease-lost")
-    #expect(
-      try await shift.json("dispatch", "reject", task, "--reason", "blind")["warnings"]?[0]?["code"] == "claim-ended")
+    #expect(try await shift.failure("dispatch", "reject", task, "--reason", "blind").code == "invalid")
+    try await shift.json("dispatch", "reject", task, "--lease", "2", "--reason", "no unit is free")
     try await shift.json("encounter", "allocate", task, "--unit", "B2")
     #expect(try await shift.failure("dispatch", "reject", task, "--unit", "A1", "--reason", "late").code == "conflict")
     try await shift.json("dispatch", "unit", task, "--unit", "B2", "--status", "conveying")
-    #expect(try await shift.failure("dispatch", "reject", task, "--reason", "late").message.contains("on board"))
+    #expect(
+      try await shift.failure("dispatch", "reject", task, "--unit", "B2", "--reason", "late").message.contains(
+        "on board"))
   }
 
   @Test(

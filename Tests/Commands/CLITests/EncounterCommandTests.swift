@@ -77,12 +77,12 @@ import Testing
     let shift = Shift()
     let agent = Agent(user: "u", role: "", organisation: "", software: "tests 1")
     func instant(_ text: String) throws -> Instant { try #require(Instant(text)) }
-    let times = SlotTimes(try instant("2026-01-10T12:00:00Z"), try instant("2026-01-10T12:15:00Z"))
+    let times = SlotTimes(try instant("2090-01-10T12:00:00Z"), try instant("2090-01-10T12:15:00Z"))
     _ = try await shift.store.perform(
       PublishSlots(at: .england, of: .new(R4.Schedule(dosService: "2000001", "Urgent care")), [times]),
       as: Request(by: agent, at: try instant("2026-01-09T12:00:00Z")))
     let list = [
-      "encounter", "list", "--slots", "2000001", "--nation", "england", "--at", "2026-01-10T00:00:00Z", "--within", "1d",
+      "encounter", "list", "--slots", "2000001", "--nation", "england", "--at", "2090-01-10T00:00:00Z", "--within", "1d",
     ]
     func slots() async throws -> [JSONValue] {
       let recorder = Recorder()

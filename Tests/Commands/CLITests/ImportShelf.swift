@@ -40,8 +40,13 @@ struct Shelf {
     return importer.report
   }
 
-  /// Everything that an export of all nations writes, in order.
+  /// What ``export(_:)`` writes, without the version, time and nation that it adds.
   func exported(_ selection: Exporter<MemoryKeyspace>.Selection = .init()) async throws -> [String] {
+    try await export(selection).map { try JSONValue(parsing: Array($0.utf8)).withoutExportMeta.text() }.sorted()
+  }
+
+  /// Everything that an export of all nations writes, in order.
+  func export(_ selection: Exporter<MemoryKeyspace>.Selection = .init()) async throws -> [String] {
     var lines: [String] = []
     for nation in nations {
       let exporter = Exporter<MemoryKeyspace>(

@@ -19,8 +19,11 @@ import Testing
 private func generated(_ count: Int, seed: UInt64 = 5) -> (lines: [String], once: [String]) {
   var source = SyntheticEncounters(seed: seed)
   let lines = (0..<count).flatMap { _ in source.next().resources.map { String(decoding: $0.body, as: UTF8.self) } }
-  return (lines, Set(lines).sorted())
+  return (lines, Set(lines.map(plain)).sorted())
 }
+
+/// A line without the `meta` that an export sets.
+private func plain(_ line: String) -> String { (try? JSONValue(parsing: line))?.withoutExportMeta.text() ?? line }
 
 @Suite struct ImportTests {
   @Test("Generated tasks that wait are in their services' queues, in order, and nothing is wrong with them")
@@ -38,7 +41,7 @@ private func generated(_ count: Int, seed: UInt64 = 5) -> (lines: [String], once
     #expect(try await shelf.store.check().faults.isEmpty)
   }
 
-  @Test("What is imported comes out byte for byte, and imported again it changes nothing")
+  @Test("What is imported comes out byte for byte but for its meta, and imported again it changes nothing")
   func roundTrip() async throws {
     let directory = try TemporaryDirectory()
     let (lines, once) = generated(80)
@@ -81,7 +84,7 @@ private func generated(_ count: Int, seed: UInt64 = 5) -> (lines: [String], once
     let found = report.refusals.map { refusal in "\(refusal.place.line) \(refusal.issues[0].path)" }
     #expect(found == ["2 ", "3 Encounter.status", "5 Patient.birthDate", "7 "])
     #expect(report.refusals.flatMap(\.lines).allSatisfy { (line: String) in !line.contains("secret") && !line.contains("31/12") })
-    #expect(try await shelf.exported() == (good[..<3] + [text[7]]).sorted())
+    #expect(try await shelf.exported() == (good[..<3] + [text[7]]).map(plain).sorted())
   }
 
   @Test("A byte order mark before the text does no harm", arguments: ["day.ndjson", "day", "one.json"])
@@ -91,7 +94,7 @@ private func generated(_ count: Int, seed: UInt64 = 5) -> (lines: [String], once
     let text = name == "one.json" ? lines[0] : lines.joined(separator: "\n")
     let shelf = Shelf()
     #expect(try await shelf.take(try directory.file(name, "\u{FEFF}" + text)).refused == 0)
-    #expect(try await shelf.exported() == (name == "one.json" ? [lines[0]] : once))
+    #expect(try await shelf.exported() == (name == "one.json" ? [plain(lines[0])] : once))
   }
 
   @Test("An import that was broken off goes on where it was, without a loss and without a duplicate", arguments: [3, 20, 90])
@@ -362,6 +365,30 @@ private func generated(_ count: Int, seed: UInt64 = 5) -> (lines: [String], once
     #expect(observation.contains("1.50"))
     try await shelf.take(path)
     #expect(try await shelf.exported() == lines)
+  }
+
+  @Test("An export keeps each resource's nation, and replaces neither a later version nor, without its times, a dated one")
+  func datedExport() async throws {
+    let (directory, shelf, other) = (try TemporaryDirectory(), Shelf(), Shelf())
+    func file(_ gender: String, _ meta: String = "") throws -> String {
+      try directory.file("\(gender).json", #"{"resourceType":"Patient","id":"w-17",\#(meta)"gender":"\#(gender)"}"#)
+    }
+    func codes(_ path: String, into target: Shelf) async throws -> [String] {
+      var options = ImportOptions()
+      options.replaces = true
+      let report = try await target.take(path, options: options)
+      return (report.refusals + report.warned).flatMap(\.issues).map(\.code)
+    }
+    var welsh = ImportOptions()
+    welsh.nation = .wales
+    try await shelf.take(file("male", #""meta":{"lastUpdated":"2025-01-01T00:00:00Z"},"#), options: welsh)
+    let older = try directory.file("all.ndjson", await shelf.export().joined(separator: "\n"))
+    #expect(try await codes(older, into: other) == [])
+    let copy = try await other.export()
+    #expect(try await shelf.export() == copy && copy[0].contains(#""code":"wales""#))
+    #expect(try await codes(file("other"), into: shelf) == ["duplicate"])
+    #expect(try await codes(file("female", #""meta":{"lastUpdated":"2025-02-01T00:00:00Z"},"#), into: shelf) == [])
+    #expect(try await codes(older, into: shelf) == ["older-version"])
   }
 
   @Test("Bundles of generated encounters hold what the lines hold")

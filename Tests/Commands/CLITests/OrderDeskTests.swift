@@ -173,7 +173,7 @@ import Testing
     #expect(try await shift.store.check().faults == [])
   }
 
-  @Test("Tables show UK time, JSON keeps UTC, and booking a slot that is over warns")
+  @Test("Tables show UK time, JSON keeps UTC, and a slot that is over can be booked only from paper")
   func times() async throws {
     let slot = try await shift.slot(from: "1/7/2020 09:00").slot
     let search = ["appointment", "search", "2000777", "--nation", "england", "--at", "1/7/2020 00:00"]
@@ -181,9 +181,10 @@ import Testing
     _ = try await shift.run(search, recorder)
     #expect(recorder.output.contains("2020-07-01T09:00:00+01:00"))
     #expect(try await shift.json(words: search)["slots"]?[0]?["start"] == "2020-07-01T08:00:00Z")
+    let booking = ["encounter", "book", slot, "--encounter", try await shift.call()]
+    #expect(try await shift.failure(words: booking).message.contains("the slot is over"))
     #expect(
-      try await shift.json("encounter", "book", slot, "--encounter", try await shift.call())["warnings"]?[0]?["code"]
-        == "slot-over")
+      try await shift.json(words: booking + ["--at", "\(FHIRCommands.now())"])["warnings"]?[0]?["code"] == "slot-over")
     let edges = ["2026-03-29T00:59:59Z", "2026-03-29T01:00:00Z", "2026-10-25T00:59:59Z", "2026-10-25T01:00:00Z"]
     #expect(
       edges.compactMap { Instant($0)?.shown } == [
@@ -217,11 +218,13 @@ import Testing
         try await shift.failure("patient", "register", "--nation", "wales", "--patient-file", patient).message.contains(
           "only a merge"))
       #expect(
-        try await shift.failure("patient", "amend", try other.id(), "--patient-file", patient).message.contains(
-          "only a merge"))
+        try await shift.failure("patient", "amend", try other.id(), "--expect-version", "1", "--patient-file", patient)
+          .message.contains(
+            "only a merge"))
     }
     let amended = try await shift.json(
-      "patient", "amend", try other.id(), "--patient-file", try file(["resourceType": "Patient", "gender": "female"]))
+      "patient", "amend", try other.id(), "--expect-version", "1", "--patient-file",
+      try file(R4.Patient(PatientNumber("9434765919"), isVerified: true).json))
     #expect(amended["patient"]?["version"] == 2)
   }
 

@@ -62,7 +62,7 @@ struct SurfaceTests {
     let patient = try await walk.made("patient", "patient register --nation england --number 9434765919")
     let twin = try await walk.made(
       "patient", "patient register --nation england --patient-file", file: "\(folder)/patient")
-    try await walk.run("patient amend \(twin) --patient-file", file: "\(folder)/patient")
+    try await walk.run("patient amend \(twin) --expect-version 1 --patient-file", file: "\(folder)/patient")
     try await walk.run("patient merge \(twin) \(patient)")
     try await walk.run("patient correct-number \(patient) 9434765870")
     let call = try await walk.made("encounter", "encounter open --service england/X26")
@@ -81,8 +81,9 @@ struct SurfaceTests {
     try await ends(of: call)
     var declared: Set<String> = []
     try collectOperations(under: ProjectFiles.root + "/Sources/Health/Encounters", into: &declared)
-    // Every operation must have been run except the import's, which has its own output format.
-    #expect(declared.count > 40 && declared.subtracting(walk.operations) == [StoreResources.name])
+    // Every operation must have been run except the import's, which has its own output format. Mutual aid is recorded
+    // under the names of its steps.
+    #expect(declared.count > 40 && declared.subtracting(walk.operations) == [StoreResources.name, MutualAid.name])
   }
 
   private func dispatch(for call: String) async throws {
@@ -96,7 +97,7 @@ struct SurfaceTests {
     try await walk.run("dispatch release \(task) --lease 1")
     try await walk.run("encounter allocate \(task) --unit A1")
     try await walk.run("dispatch unit \(task) --unit A1 --status mobile")
-    try await walk.run("dispatch reject \(task) --reason puncture")
+    try await walk.run("dispatch reject \(task) --unit A1 --reason puncture")
     try await walk.run("dispatch move \(task) --to-service england/RYA --reason nearer")
     try await walk.run("dispatch stand-down \(task) --reason recovered")
   }
@@ -106,7 +107,7 @@ struct SurfaceTests {
     let callback = try await walk.made("callback", request)
     try await walk.run("callback move \(callback) --to-service england/Y02 --reason busy")
     try await walk.run("callback claim \(callback)")
-    try await walk.run("callback put-back \(callback) --lease 1 --due 2099-01-01T00:00:00Z --reason engaged")
+    try await walk.run("callback put-back \(callback) --lease 1 --due \(FHIRCommands.now()) --reason engaged")
     try await walk.run("callback claim \(callback)")
     try await walk.run("callback complete \(callback) --lease 2 --outcome advised")
     try await walk.run("callback cancel \(walk.made("callback", request)) --reason seen")

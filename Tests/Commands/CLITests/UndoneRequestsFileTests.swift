@@ -94,7 +94,9 @@ struct UndoneRequestsFileTests {
 
     let done = try await shift.ambulance(for: calls[0], "england/RX6", "C1")
     try await shift.json("encounter", "allocate", done, "--unit", "A1")
-    try await shift.json("dispatch", "unit", done, "--unit", "A1", "--status", "clear")
+    for status in ["on-scene", "clear"] {
+      try await shift.json("dispatch", "unit", done, "--unit", "A1", "--status", status)
+    }
     try await shift.json(
       "encounter", "dispatch", calls[1], "--service", "england/RX6", "--priority", "C4", "--to", "=1 High Street")
     try await shift.json("dispatch", "reject", sent, "--unit", "B2", "--reason", "broken down")
@@ -110,7 +112,8 @@ struct UndoneRequestsFileTests {
         ["unit", "C1", "RX6", "the pier", "A1", "completed, C1"],
         ["completion", "C1", "RX6", "the pier", "A1", "completed, C1"],
       ])
-    #expect(lines[0]["change"] == "C3 to C1; not breathing" && lines.last?["operation"] == "claimTask")
+    #expect(
+      lines[0]["change"] == "C3 to C1; not breathing" && lines.suffix(2).contains { $0["operation"] == "claimTask" })
     #expect(lines[0]["restored cluster shows"] == "requested, C3; the pier")
     #expect(lines[2]["restored cluster shows"] == "nothing")
   }

@@ -68,7 +68,7 @@ class Board(DeskTest):
         page.get_by_role("button", name="A1 is clear").dblclick()
         self.post(f"{task}/$upgradePriority", priority="C2", reason="worse")
         expect(page.locator("#question-call")).to_contain_text("C2")
-        self.post(f"{task}/$rejectTask", reason="broken down")
+        self.post(f"{task}/$rejectTask", reason="broken down", unit=f"{self.service}/A1")
         expect(page.locator("#question-confirm")).to_be_disabled()
         self.assertEqual(self.get(task)["status"], "requested")
 
@@ -305,7 +305,7 @@ class Board(DeskTest):
         page.get_by_role("button", name="Stand down").click()
         self.send("A1", task)
         expect(page.locator("#question-confirm")).to_be_disabled()
-        self.post(f"{task}/$rejectTask", reason="broken down")
+        self.post(f"{task}/$rejectTask", reason="broken down", unit=f"{self.service}/A1")
         expect(page.locator("#alert-text")).to_contain_text("Tell A1 not to go on")
         self.send("A1", task)
         expect(page.locator("#alert-text")).to_contain_text("A1 has since been sent to C2")

@@ -87,7 +87,8 @@ class Legibility(DeskTest):
         self.post(f"{encounter}/$amendEncounter", note="from a colleague")
         expect(page.locator("#alert.raised")).to_contain_text("from a colleague")
         expect(page.get_by_text("Category 1 calls waiting: 1")).to_be_in_viewport(ratio=1)
-        self.post(f"{task}/$updateUnitStatus", unit=f"{self.service}/A1", status="clear")
+        for status in ("on-scene", "clear"):
+            self.post(f"{task}/$updateUnitStatus", unit=f"{self.service}/A1", status=status)
         expect(page.locator("#alert.raised")).to_have_count(0)
 
     def test_own_changes_to_a_claimed_call_raise_no_alert(self):

@@ -30,7 +30,7 @@ def name_of(resource: Resource) -> str:
 
 
 def content(resource: Resource) -> Resource:
-    """Drops `meta`, which the server fills in and an export does not."""
+    """Drops `meta`, which the server and an export fill in differently."""
     return {field: value for field, value in resource.items() if field != "meta"}
 
 

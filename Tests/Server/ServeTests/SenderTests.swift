@@ -289,7 +289,8 @@ struct SenderTests {
   func resends() async throws {
     let medicine: JSONValue = ["resourceType": "Medication", "code": ["text": "paracetamol"]]
     let early = doctor.with("meta", ["lastUpdated": "2099-01-01T00:00:00Z"])
-    try await stored(ward.transaction([put(patient, "1"), put(medicine, "1"), put(early, "1")]))
+    #expect(try await ward.transaction([put(early, "1")]).status == 422)
+    try await stored(ward.transaction([put(patient, "1"), put(medicine, "1"), put(doctor, "1")]))
     let dated = doctor.with("meta", ["lastUpdated": "2021-01-01T00:00:00Z"])
     let entries = try [put(patient.with("identifier", nil), "1"), put(dated, "1")]
     #expect(try await stored(ward.transaction(entries)).results == ["200 v1", "200 v2"])

@@ -310,21 +310,23 @@ struct SentResourceTests {
     #expect(try await caller.call("\(patient)/$recordAllergy", ["allergy": allergy]).status == 422)
   }
 
-  @Test("A repeat may have its members in another order, and a counter may name a request")
+  @Test("A repeat may have its members in another order, and only a long id may be no UUID")
   func repeats() async throws {
     let pulse = Sample.observation(of: try await caller.create(Sample.patient(number)))
     let reordered = JSONValue.object(try #require(pulse.members).reversed())
-    for id in ["x-request-id: \(Identifier.random())", "x-request-id: req-17"] {
+    for id in ["x-request-id: \(Identifier.random())", "x-request-id: ward-7-2026-req-17"] {
       let first = try await caller.send("POST", "Observation", pulse, id)
       let again = try await caller.send("POST", "Observation", reordered, id)
       #expect(first.status == 201 && again.headers["x-repeat"] == "true" && again.json?.name == first.json?.name)
       let other = try await caller.send("POST", "Observation", pulse.with("status", "amended"), id)
       #expect(other.status == (id.hasSuffix("req-17") ? 201 : 409))
     }
+    #expect(try await caller.send("POST", "Observation", pulse, "x-request-id: 17").status == 422)
     let name = try await caller.create(pulse)
     let amended = try await caller.get(name).with("status", "amended")
     for _ in 0..<2 {
-      let answer = try await caller.send("PUT", name, amended, #"if-match: W/"1", W/"7""#, "x-request-id: put-1")
+      let answer = try await caller.send(
+        "PUT", name, amended, #"if-match: W/"1", W/"7""#, "x-request-id: ward-7-2026-put-1")
       #expect(answer.status == 200 && answer.headers["etag"] == #"W/"2""#)
     }
     let (id, opening) = (Identifier.random(), Sample.opening())

@@ -196,7 +196,8 @@ private final class TableWalk {
     try await run("\(task)/$moveCallback", ["provider": "england/Y02", "reason": "busy"])
     try await expect("Task?callback-queue=england/Y02", finds: [task])
     let lease = try await run("\(task)/$claimCallback", ["holder": "nurse"]).lease
-    try await run("\(task)/$putBackCallback", ["lease": lease, "due": "2099-01-01T00:00:00Z", "reason": "no answer"])
+    try await run(
+      "\(task)/$putBackCallback", ["lease": lease, "due": .string("\(Instant.now)"), "reason": "no answer"])
     try await run(
       "\(task)/$completeCallback",
       ["lease": run("\(task)/$claimCallback", ["holder": "nurse"]).lease, "outcome": "advised"])

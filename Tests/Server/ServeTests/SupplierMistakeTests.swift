@@ -151,7 +151,8 @@ struct SupplierMistakeTests {
       case .version: (method, path, body) = ("GET", "Patient/p1/_history/1?", nil)
       case .unknown: continue
       }
-      let answer = try await ward.send(method, path + query, body, "prefer: handling=lenient", "x-request-id: 1")
+      let answer = try await ward.send(
+        method, path + query, body, "prefer: handling=lenient", "x-request-id: \(Identifier.random())")
       let told = answer.text + (answer.headers["x-warning-text"] ?? "")
       #expect(answer.status == 200 && told.contains("'_since' was ignored"), "\(route)")
     }
@@ -192,7 +193,7 @@ struct SupplierMistakeTests {
     }
   }
 
-  @Test("A write warns if catching up would miss it, or if its time protects nothing")
+  @Test("A write warns if catching up would miss it, and a time ahead keeps the order")
   func silentLosses() async throws {
     for resource in [Own.patient, Own.visit] { _ = try await ward.put(resource) }
     let pulse = Sample.observation(of: "Patient/p1").with("id", "o1")
@@ -214,7 +215,8 @@ struct SupplierMistakeTests {
       #expect(try await ward.send("POST", resource["resourceType"]!.string!, resource).headers["x-warning"] == code)
     }
     #expect(try await leftOut().map { $0.hasSuffix("/Binary/later") } == [true])
-    #expect(try await ward.put(pulse.with("meta", ["lastUpdated": ago(-60)])) == "200 replaced")
+    #expect(try await ward.put(pulse.with("meta", ["lastUpdated": ago(-60)])).hasPrefix("200"))
+    #expect(try await ward.put(pulse.with("meta", ["lastUpdated": ago(-50)])).hasPrefix("409"))
     let message = Own.bundle(
       [["fullUrl": .string("urn:uuid:\(Identifier.random())"), "resource": Own.visit.with("id", nil)]],
       type: "collection")

@@ -8,7 +8,8 @@ extension PatientCommands {
     "amend", "Replace a patient's record",
     discussion: """
       The file replaces the whole record, so begin with the Patient that 'quartet fhir export --patient ID' writes. \
-      Earlier versions are kept. With --expect-version it is refused if somebody else has changed the record since.
+      Earlier versions are kept. It is refused if the record has changed since the version in the file's meta.versionId, \
+      or in --expect-version. It is also refused if the file describes another person.
 
       A recorded death or access restriction is kept even if the file omits it. To remove a death, put \
       "deceasedBoolean": false in the file. To lift a restriction, give the resource the security label N (normal).
@@ -25,12 +26,7 @@ extension PatientCommands {
       guard let record = try desk.document("--patient-file", as: R4.Patient.self) else {
         throw CommandFailure.usage("--patient-file is needed: specify the complete new Patient resource")
       }
-      let id = try await desk.subject(R4.Patient.type, "PATIENT")
-      // Refuse a file whose id differs from the named patient's, since it is easy to pass the wrong patient's file.
-      guard record.id == nil || record.id?.text == id.text else {
-        throw CommandFailure.badData("the file has the id of another patient: check PATIENT, or remove the file's 'id'")
-      }
-      return AmendPatient(id, to: record)
+      return AmendPatient(try await desk.subject(R4.Patient.type, "PATIENT"), to: record)
     },
     answer: { _, patient in DeskAnswer("patient", patient, "amended, version \(patient.version)") })
 

@@ -219,9 +219,7 @@ extension EncounterDesk {
     let appointment = try await subject(R4.Appointment.type, "APPOINTMENT")
     guard let slot = try await resource(R4.Slot.type, option: "--to-slot") else { return .usage }
     let rebooking = RebookAppointment(appointment, to: slot, reason: reason)
-    let done = try await perform { (request) async throws(EncounterError) in
-      try await store.rebook(rebooking, as: request)
-    }
+    let done = try await perform(rebooking)
     let new = done.result.resources.first
     let old = done.result.resources.dropFirst().first
     report(

@@ -98,8 +98,9 @@ enum DispatchCommands {
     discussion: """
       A task can have several units, and takes its status from the leading one. The status on-scene also sets the \
       encounter to in-progress, if it is stored in the same nation. The status clear frees only the named unit. If \
-      that was the leading unit, another takes the lead, and clearing the last unit ends the task. A status cannot go \
-      backwards, but with --at you can enter one that the unit missed. That changes no present status.
+      that was the leading unit, another takes the lead, and clearing the last unit ends the task. If nobody has reached \
+      the patient, the task returns to the queue instead. A status cannot go backwards, but with --at you can enter one \
+      that the unit missed. A missed arrival completes a task that went back to the queue, unless another unit was sent.
       """,
     arguments: [DeskWords.task],
     options: [
@@ -137,12 +138,12 @@ enum DispatchCommands {
     "reject", "Requeue a task that its unit cannot start or finish",
     discussion: """
       Frees the unit. Any other units stay on the task; if there are none, the task returns to its old position in the \
-      queue. Give --unit or --lease so that a delayed command is refused if the task has since passed to another unit \
+      queue. It needs --unit or --lease, so that a delayed command is refused if the task has since passed to another unit \
       or claim. A unit cannot reject a task once the patient is on board.
       """,
     arguments: [DeskWords.task],
     options: [
-      DeskWords.reason, OptionSpec("--unit", "CALLSIGN", "The unit that cannot go. Default the leading one.", .callsign), DeskWords.lease,
+      DeskWords.reason, OptionSpec("--unit", "CALLSIGN", "The unit that cannot go.", .callsign), DeskWords.lease,
     ] + DeskWords.writing,
     examples: [.init("quartet dispatch reject TASK --unit A1 --reason 'broken down'",
       "Take A1 off the task, so that another unit can be sent.")],
@@ -265,9 +266,7 @@ extension EncounterDesk {
     let service = try neededService("--to-service", "the service that takes over")
     let reason = try need("--reason", "the reason for the handover")
     let aid = MutualAid(try await subject(R4.Task.type, "TASK"), to: service, reason: reason)
-    let done = try await perform { (request) async throws(EncounterError) in
-      try await store.mutualAid(aid, as: request)
-    }
+    let done = try await perform(aid)
     report(done, DeskAnswer("task", done.result, "\(done.result.id)"))
     return .ok
   }

@@ -207,9 +207,7 @@ extension EncounterDesk {
   fileprivate func merge() async throws -> ExitCode {
     let duplicate = try await subject(R4.Patient.type, "DUPLICATE")
     let survivor = try await resource(R4.Patient.type, invocation.required(1), called: "SURVIVOR")
-    let done = try await perform { (request) async throws(EncounterError) in
-      try await store.merge(MergePatients(duplicate, into: survivor), as: request)
-    }
+    let done = try await perform(MergePatients(duplicate, into: survivor))
     report(done, DeskAnswer("patient", done.result, "replaced by \(survivor)"))
     guard !invocation.isJSON else { return .ok }
     // A merge across nations takes several transactions, and the result names only the last.

@@ -85,7 +85,8 @@ enum FHIRCommands {
     "export", "Export resources as stored, one per line",
     discussion: """
       Each nation's keyspace is exported at one revision, which is reported on standard error. Resources entered in \
-      error are included. What was imported comes out as it went in, with its references resolved.
+      error are included. What was imported comes out as it went in, with its references resolved. Each resource \
+      has its version, time and home nation in meta.
 
       An export needs a quorum, unless --max-age is given. Then each keyspace comes from one node's own state, and the \
       report names the node and says how old that state was when its export began. Newer writes are missing.

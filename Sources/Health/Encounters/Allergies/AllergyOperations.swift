@@ -4,6 +4,7 @@ import QuartetJSON
 /// patient's.
 public struct RecordAllergy: EncounterOperation {
   public static let name = "recordAllergy"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var patient: ResourceID
   /// The allergy to record. Its clinical status defaults to active, unless it is refuted or entered in error.
   public var allergy: R4.AllergyIntolerance
@@ -44,6 +45,7 @@ public struct RecordAllergy: EncounterOperation {
 /// Ends an allergy, so that prescribers are not warned of it any more. Its history stays.
 public struct EndAllergy: EncounterOperation {
   public static let name = "endAllergy"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
 
   /// The reason why an allergy no longer applies.
   public enum Ending: String, Hashable, Sendable, CaseIterable, Encodable {

@@ -3,6 +3,8 @@ import QuartetBase
 /// Books a slot: the slot becomes busy and the appointment booked in one transaction, in the slot's keyspace.
 public struct BookAppointment: EncounterOperation {
   public static let name = "bookAppointment"
+  public static let traits: OperationTraits<Self> = OperationTraits(
+    creates: [R4.Appointment.type], readsAllergies: false, lifts: nil)
   public var slot: ResourceID
   public var encounter: ResourceID?
   public var patient: ResourceID?
@@ -129,6 +131,7 @@ extension R4.Appointment {
 /// Cancels an appointment and frees its slot, because the patient will not come or has left without being seen.
 public struct CancelAppointment: EncounterOperation {
   public static let name = "cancelAppointment"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var appointment: ResourceID
   public var reason: String
 
@@ -148,6 +151,7 @@ public struct CancelAppointment: EncounterOperation {
 /// Records that the patient has arrived, has been seen, or did not attend. The slot stays busy.
 public struct MarkAttendance: EncounterOperation {
   public static let name = "markAttendance"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public enum Attendance: String, Hashable, Sendable, CaseIterable, Encodable { case arrived, fulfilled, noShow }
   public var appointment: ResourceID
   public var attendance: Attendance
@@ -181,6 +185,8 @@ extension DecisionView {
       throw .refused(EncounterError(.conflict, "the slot is not free: choose another", about: [slot.reference]))
     }
     if let end = slot.resource.end, end <= at {
+      try require(
+        request.isFromPaper, "slot", "the slot is over: choose a later one, or give the time at which it was booked")
       warnings.append(EncounterWarning(.slotOver, "the slot is in the past: check its date", about: [slot.reference]))
     }
     var busy = slot.resource

@@ -1,7 +1,11 @@
-/// Moves a booking to another slot of the same nation, in one transaction. For a slot in another nation, use
-/// ``EncounterStore/rebook(_:as:)``.
+/// Moves a booking to another slot. The result is the new appointment and the cancelled one.
+///
+/// Across nations, the new slot is booked before the old booking is cancelled, so both are held briefly. If the old
+/// booking can no longer be cancelled, the request is aborted and the new booking is cancelled instead. If the caller
+/// crashes midway, ``EncounterStore/settle(_:by:at:timeout:)`` completes the request or rolls it back.
 public struct RebookAppointment: EncounterOperation {
   public static let name = "rebookAppointment"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var appointment: ResourceID
   public var slot: ResourceID
   public var reason: String
@@ -15,8 +19,6 @@ public struct RebookAppointment: EncounterOperation {
   public var home: Nation? { appointment.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
-    try view.require(
-      slot.isAtHome(in: view.home), "slot", "the slot is in another nation: use 'EncounterStore.rebook'")
     let (old, status) = try view.appointment(appointment, .cancel)
     let new = try view.require(R4.Slot.self, slot)
     try view.require(old.resource.slot != slot, "slot", "the appointment is already in this slot")
@@ -29,38 +31,32 @@ public struct RebookAppointment: EncounterOperation {
   }
 }
 
-extension EncounterStore {
-  /// Moves a booking to another slot.
-  ///
-  /// Across nations, the new slot is booked before the old booking is cancelled, so both are held briefly. If the old
-  /// booking can no longer be cancelled, the request is aborted and the new booking is cancelled instead. If the caller
-  /// crashes midway, ``settle(_:by:at:timeout:)`` completes the request or rolls it back.
-  ///
-  /// - Returns: the new appointment and the cancelled one.
-  public func rebook(
-    _ rebooking: RebookAppointment, as request: Request
-  ) async throws(EncounterError) -> Performed<Written> {
-    try await reporting(RebookAppointment.name, in: rebooking.home) { () async throws(EncounterError) in
-      try await rebookUnreported(rebooking, as: request)
-    }
-  }
-
-  private func rebookUnreported(
-    _ rebooking: RebookAppointment, as request: Request
-  ) async throws(EncounterError) -> Performed<Written> {
+extension RebookAppointment: CrossingOperation {
+  func run<Store>(in store: EncounterStore<Store>, as request: Request) async throws(EncounterError)
+    -> Performed<Written>
+  {
     let clock = Deadline(request.deadline)
-    var rebooking = rebooking
-    rebooking.appointment = try await locate(R4.Appointment.type, rebooking.appointment, for: request, within: clock)
-    rebooking.slot = try await locate(R4.Slot.type, rebooking.slot, for: request, within: clock)
-    let old = rebooking.appointment
-    guard let nation = rebooking.slot.home, nation != old.home else {
-      return try await performUnreported(rebooking, as: request.within(clock))
+    var located = self
+    located.appointment = try await store.locate(R4.Appointment.type, appointment, for: request, within: clock)
+    located.slot = try await store.locate(R4.Slot.type, slot, for: request, within: clock)
+    let old = located.appointment
+    guard let nation = located.slot.home, nation != old.home else {
+      return try await store.performUnreported(located, as: request.within(clock))
     }
-    let done = try await cross(
-      .booking(old, to: rebooking.slot, reason: rebooking.reason), R4.Appointment.self, old, as: request, within: clock)
+    let done = try await store.cross(
+      .booking(old, to: located.slot, reason: reason), R4.Appointment.self, old, as: request, within: clock)
     let performed = Performed(
       Written([done.made, done.ended]), nation: nation, revision: done.revision, isRepeat: done.isRepeat)
-    return noting(performed.warning(done.warnings), request)
+    return store.noting(performed.warning(done.warnings), request)
+  }
+}
+
+extension EncounterStore {
+  /// The same as ``perform(_:as:)``.
+  public func rebook(_ rebooking: RebookAppointment, as request: Request) async throws(EncounterError)
+    -> Performed<Written>
+  {
+    try await perform(rebooking, as: request)
   }
 }
 
@@ -68,6 +64,7 @@ extension EncounterStore {
 /// arguments are only ids, so that a retry is recognised as the same request even after the old booking was cancelled.
 package struct CreateReplacementBooking: EncounterOperation {
   package static let name = "takeOverBooking"
+  package static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   package var origin: ResourceID
   package var slot: ResourceID
 
@@ -96,6 +93,7 @@ package struct CreateReplacementBooking: EncounterOperation {
 /// slot.
 package struct CancelReplacedBooking: EncounterOperation {
   package static let name = "giveBackBooking"
+  package static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   package var appointment: ResourceID
   /// The new booking, which replaces `appointment`.
   package var successor: ResourceID

@@ -5,6 +5,8 @@ import QuartetModel
 /// already has.
 public struct PublishSlots: EncounterOperation {
   public static let name = "publishSlots"
+  public static let traits: OperationTraits<Self> = OperationTraits(
+    creates: [R4.Schedule.type, R4.Slot.type], readsAllergies: false, lifts: nil)
   /// The maximum number of slots in one request.
   public static let slotsMax = 24
   public var nation: Nation
@@ -120,6 +122,7 @@ extension PublishSlots: StagedOperation {
 /// Takes a free slot off offer: it becomes `busy-unavailable`. Cancel or move its booking first.
 public struct WithdrawSlot: EncounterOperation {
   public static let name = "withdrawSlot"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var slot: ResourceID
   public var reason: String
 

@@ -23,6 +23,7 @@ protocol BorderSubject: R4Resource {
 /// The first step of a request that spans two nations: stores the intent in the original resource, without ending it.
 struct RecordCrossingIntent<Subject: BorderSubject>: EncounterOperation {
   static var name: String { "mark\(Subject.type)" }
+  static var traits: OperationTraits<Self> { OperationTraits(creates: [], readsAllergies: false, lifts: nil) }
   var subject: ResourceID
   var nation: Nation
   var target: String
@@ -78,6 +79,7 @@ struct RecordCrossingIntent<Subject: BorderSubject>: EncounterOperation {
 /// as the committing step, so that a delayed copy of that step can no longer succeed.
 struct AbortCrossing<Subject: BorderSubject>: EncounterOperation {
   static var name: String { "giveUp\(Subject.type)" }
+  static var traits: OperationTraits<Self> { OperationTraits(creates: [], readsAllergies: false, lifts: nil) }
   /// The original resource, which the request would have replaced.
   var subject: ResourceID
 
@@ -97,6 +99,7 @@ struct AbortCrossing<Subject: BorderSubject>: EncounterOperation {
 /// A no-op that uses up the request id of a step that has not run, so that a delayed copy of the step is refused.
 struct BlockDelayedStep: EncounterOperation {
   static let name = "forgoStep"
+  static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   var nation: Nation
 
   var home: Nation? { nation }

@@ -2,8 +2,12 @@ import QuartetBase
 import QuartetJSON
 import QuartetClient
 
-// Operations that may reach over a border. Within a nation each is one transaction; between nations it is a
-// ``BorderCrossing``, whose steps may be sent again like any other request, by this process or another.
+/// An operation that may reach over a border. Within a nation it is one transaction; between nations it is a
+/// ``BorderCrossing``, whose steps may be sent again like any other request, by this process or another.
+protocol CrossingOperation<Result>: EncounterOperation {
+  func run<Store>(in store: EncounterStore<Store>, as request: Request) async throws(EncounterError) -> Performed<Result>
+}
+
 extension EncounterStore {
   func noting<Result>(_ performed: Performed<Result>, _ request: Request) -> Performed<Result> {
     var request = request
@@ -64,11 +68,14 @@ extension EncounterStore {
     }
   }
 
-  private func step(
-    _ operation: some EncounterOperation, as request: Request
+  private func step<Work: EncounterOperation>(
+    _ operation: Work, as request: Request
   ) async -> Swift.Result<BorderCrossing.Step, EncounterError> {
     do throws(EncounterError) {
-      let done = try await perform(operation, as: request)
+      // The last step of a merge is `MergePatients` itself, for which `perform` would begin the crossing again.
+      let done = try await reporting(Work.name, in: operation.home) { () async throws(EncounterError) in
+        try await performUnreported(operation, as: request)
+      }
       var step = BorderCrossing.Step(
         recorded: done.result.recorded, at: done.nation, revision: done.revision, isRepeat: done.isRepeat)
       step.warnings = done.warnings

@@ -1,18 +1,22 @@
-/// Puts an encounter into the queue of a clinical assessment service. A repeat caller's callback ranks no lower than
-/// ``Priority/clinicianCallbackRank``, and is due within four hours. A second request with the same ``label`` is merged
-/// into the open callback, and can only make it more urgent.
+/// Puts an encounter into the queue of a clinical assessment service. A repeat caller's telephone call ranks no lower
+/// than ``Priority/clinicianCallbackRank``, and is due within four hours. A second request with the same ``label`` is
+/// merged into the open callback, and can only make it more urgent.
 public struct RequestCallback: EncounterOperation {
   public static let name = "requestCallback"
+  public static let traits: OperationTraits<Self> = OperationTraits(
+    creates: [R4.Task.type], readsAllergies: false, lifts: nil)
   public var encounter: ResourceID
   /// The service whose queue gets the callback. It must be in the encounter's nation.
   public var provider: Service
   public var priority: Priority
-  /// When the callback is due. If nil or implausible, the priority's target time is added to the time of the request. A
-  /// repeat caller's callback is due within four hours at most.
+  /// When the callback is due. If nil, the priority's target time is added to the time of the request.
   public var due: Instant?
   /// What is to be done instead of a telephone call, such as "home visit". It has at most 64 bytes. Every list shows it,
   /// so put no patient data in it.
   public var label: String?
+  private var earlierTasks: [R4.Task] = []
+
+  private enum CodingKeys: CodingKey { case encounter, provider, priority, due, label }
 
   /// How far ahead a callback may be due. A later time is assumed to have a mistyped month or year.
   fileprivate static let dueSecondsMax: Int64 = 27 * 86_400
@@ -32,14 +36,19 @@ public struct RequestCallback: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Arranged {
     let (loaded, _) = try view.encounter(encounter, .arrange)
     try view.require(provider.nation == view.home, "provider", Self.borderAdvice)
-    let rank = view.rank(of: priority, for: loaded.resource)
-    let latest = loaded.resource.repeatCaller == .yes ? view.at.adding(seconds: Priority.clinicianCallbackSeconds) : nil
-    let due = view.plausible(due, ahead: Self.dueSecondsMax, called: "due")
+    let label: String? = try view.validLabel(label)
+    let isForRepeatCaller: Bool = label == nil && loaded.resource.repeatCaller == .yes
+    let rank = label == nil ? view.rank(of: priority, for: loaded.resource) : priority.rank
+    let latest = isForRepeatCaller ? view.at.adding(seconds: Priority.clinicianCallbackSeconds) : nil
+    try view.requireNotAhead(due, by: Self.dueSecondsMax, at: "due")
+    try view.requireNotLongBefore(loaded.resource, due, at: "due")
+    try view.require(
+      due.orEarliest <= latest.orLatest, "due",
+      "a repeat caller must be rung within four hours: omit 'due', or give the work a label if it is something else")
     let deadline = [due ?? priority.targetSeconds.map { view.at.adding(seconds: $0) }, latest].compactMap { $0 }.min()
     let unchanged = VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version)
-    let label: String? = try view.validLabel(label)
-    if let waiting = try view.openCallbacks(of: encounter).first(where: { $0.resource.hasLabel(label) }) {
-      view.warnUnless(waiting, isWith: provider)
+    if var waiting = try view.openCallbacks(of: encounter).first(where: { $0.resource.hasLabel(label) }) {
+      try view.redirect(&waiting, to: provider)
       if waiting.resource.lease?.isRunning(at: view.now) == true {
         let text =
           "the request was merged into an existing callback that a clinician has claimed. "
@@ -56,6 +65,7 @@ public struct RequestCallback: EncounterOperation {
     if let label { task.setLabel(label) }
     task.setPriority(priority, rank: rank)
     task.setClock(start: min(view.at, view.now), deadline: deadline)
+    if due == nil { try view.keepWait(among: earlierTasks, for: &task) }
     let made = try view.createInMinute(task, role: "task")
     // Warn if the callback is less urgent than the triage, unless the triage asked for an ambulance. A callback in
     // addition to an ambulance is allowed to be less urgent.
@@ -76,19 +86,48 @@ extension DecisionView {
     changed.json.setMember("lastModified", to: .instant(at))
     return try update(task, changed)
   }
+
+  /// Lowers a callback's priority. It is then due by that priority's target, or at its next attempt if that is later.
+  mutating func lowerCallback(_ task: Loaded<R4.Task>, to priority: Priority, reason: String) throws(DecisionStop)
+    -> VersionedID
+  {
+    _ = try next(LifeCycles.callback, task.resource.status, .cancel, of: task.reference)
+    try require(reason.unlessBlank != nil, "reason", "give the reason for lowering the callback")
+    if task.resource.isTelephoneCall, let call = task.resource.encounter {
+      let least: Int = rank(of: priority, for: try evidence(R4.Encounter.self, call))
+      try require(
+        least == priority.rank, "priority",
+        "a repeat caller must be rung within four hours: use callback-4h at the least")
+    }
+    var changed: R4.Task = task.resource
+    let start: Instant = changed.clockStart ?? at
+    let target: Instant? = priority.targetSeconds.map { start.adding(seconds: $0) }
+    changed.setPriority(priority, rank: priority.rank)
+    changed.setClock(start: start, deadline: target.map { max($0, changed.deadline ?? $0) })
+    if changed.originalDeadline != nil, let target { changed.setOriginalDeadline(target) }
+    changed.setReason(reason)
+    changed.json.setMember("lastModified", to: .instant(at))
+    return try update(task, changed)
+  }
 }
 
 extension RequestCallback: StagedOperation {
+  func prepared<Store>(_ reader: CheckReader<Store>) async -> RequestCallback {
+    var prepared = self
+    prepared.earlierTasks = await reader.earlierTasks(of: encounter)
+    return prepared
+  }
+
   func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Arranged>) async {
     guard !performed.result.wasMerged, let made = performed.result.task else { return }
     await reader.warnOfFirstTask(made, of: provider, &performed)
-    performed.warnings += await reader.warningsOfLostWait(of: made, in: encounter, of: performed.nation, request)
   }
 }
 
 /// Claims a callback for one clinician for a limited time, as ``ClaimTask`` does for an ambulance task.
 public struct ClaimCallback: EncounterOperation {
   public static let name = "claimCallback"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var callback: ResourceID
   public var holder: String
   public var seconds: Int64
@@ -109,6 +148,7 @@ public struct ClaimCallback: EncounterOperation {
 /// Records that the callback was made. Fails if the claim `lease` has been superseded by a later one.
 public struct CompleteCallback: EncounterOperation {
   public static let name = "completeCallback"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var callback: ResourceID
   public var lease: UInt64
   public var outcome: String
@@ -134,6 +174,7 @@ public struct CompleteCallback: EncounterOperation {
 /// Requeues an unanswered callback for another attempt at `due`. From then on it is listed in its original position.
 public struct PutBackCallback: EncounterOperation {
   public static let name = "putBackCallback"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var callback: ResourceID
   public var lease: UInt64
   public var due: Instant
@@ -152,7 +193,8 @@ public struct PutBackCallback: EncounterOperation {
     let item = try view.callback(callback, .putBack)
     try view.requireLease(lease, on: item.loaded.resource.lease, of: item.loaded.reference)
     let start = item.loaded.resource.clockStart ?? view.at
-    let due = view.plausible(due, ahead: RequestCallback.dueSecondsMax, called: "due") ?? view.at
+    try view.requireNotAhead(due, by: RequestCallback.dueSecondsMax, at: "due")
+    try view.requireNotLongBefore(item.loaded.resource, due, at: "due")
     return try view.advance(item, because: reason) {
       $0.endLease()
       $0.failedAttempts += 1
@@ -165,6 +207,7 @@ public struct PutBackCallback: EncounterOperation {
 /// Moves a waiting callback to the queue of another service of the same nation. It keeps its rank and when it is due.
 public struct MoveCallback: EncounterOperation {
   public static let name = "moveCallback"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var callback: ResourceID
   public var provider: Service
   public var reason: String
@@ -204,6 +247,7 @@ extension MoveCallback: StagedOperation {
 /// Cancels a callback that is no longer needed.
 public struct CancelCallback: EncounterOperation {
   public static let name = "cancelCallback"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var callback: ResourceID
   public var reason: String
 

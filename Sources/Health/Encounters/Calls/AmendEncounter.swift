@@ -5,6 +5,8 @@ package import QuartetJSON
 /// or blank argument leaves the stored value unchanged.
 public struct AmendEncounter: EncounterOperation {
   public static let name = "amendEncounter"
+  public static let traits: OperationTraits<Self> = OperationTraits(
+    creates: ["Flag", R4.Location.type], readsAllergies: false, lifts: nil)
   public static let textBytesMax: Int = 2_000
   /// The maximum number of notes on a call. It is limited because every version of the encounter repeats all notes.
   public static let notesMax: Int = 100

@@ -14,8 +14,12 @@ struct CallChange {
   var concernsCallbacks: Bool = true
   /// The task that the operation updates directly, with its need (the kind of help requested). Propagation skips it.
   var own: (task: ResourceID, need: String?)?
+  /// Whether tasks beyond ``tasksMax`` may be left to the follow-up, which must then know ``priority``.
+  var isDivisible: Bool = true
 
   static let reason: String = "the call has become more urgent"
+  /// How many tasks one transaction changes. Each takes about ten of its rows.
+  static let tasksMax: Int = 8
 }
 
 extension DecisionView {
@@ -29,7 +33,10 @@ extension DecisionView {
   @discardableResult
   mutating func spread(_ change: CallChange, in encounter: ResourceID) throws(DecisionStop) -> [VersionedID] {
     var ids: [ResourceID] = []
-    for entry in try work(of: encounter, in: home) where change.concerns(entry) {
+    let entries: [SharedRow.Entry] = try work(of: encounter, in: home).filter(change.concerns)
+    func isAmbulance(_ entry: SharedRow.Entry) -> Bool { entry.value.string == R4.Task.Kind.dispatch.rawValue }
+    // The ambulance tasks come last, so that the limit on tasks never postpones the latest of them.
+    for entry in entries.filter({ !isAmbulance($0) }) + entries.filter(isAmbulance) {
       guard let id = ResourceID(entry.id, at: home) else { continue }
       let successor = HandedOver(entry.value)?.successor
       // Dispatchers lack permission to write the callback queue, so their request is refused if it changes a callback.
@@ -48,6 +55,7 @@ extension DecisionView {
         try requestChange(of: id, to: change.priority, reason: CallChange.reason, on: own.task)
       }
     }
+    if change.isDivisible, encounter.home == home { ids = postponingBeyondLimit(ids) }
     try need(ids.flatMap { [Keys.head(R4.Task.type, $0), Keys.body(R4.Task.type, $0)] })
     var changed: [VersionedID] = []
     for id in ids {
@@ -92,7 +100,7 @@ extension DecisionView {
     return []
   }
 
-  private mutating func apply(_ change: CallChange, to stored: Loaded<R4.Task>) throws(DecisionStop) -> VersionedID? {
+  mutating func apply(_ change: CallChange, to stored: Loaded<R4.Task>) throws(DecisionStop) -> VersionedID? {
     var task = stored
     let isOpen = task.resource.status?.isOpen == true
     // Record the address if it differs from the task's. For a handed-over task, record it regardless, because only the
@@ -112,7 +120,9 @@ extension DecisionView {
       warnOfCrew(on: task)
       task.resource.json.setMember("lastModified", to: .instant(at))
     }
-    guard let priority = change.priority, priority.rank < task.resource.rank.orLeastUrgent else {
+    guard let priority = change.priority, priority.rank < task.resource.rank.orLeastUrgent, task.resource.label == nil,
+      priority.isAmbulance || task.resource.kind == .callback
+    else {
       return isNews ? try update(task, task.resource) : nil
     }
     guard task.resource.kind == .callback else {
@@ -151,16 +161,6 @@ extension DecisionView {
   private mutating func serviceRequest(of task: R4.Task) throws(DecisionStop) -> Loaded<R4.ServiceRequest>? {
     guard let focus = task.focus, focus.isAtHome(in: home) else { return nil }
     return try loadUnlessDamaged(R4.ServiceRequest.self, focus)
-  }
-
-  /// Validates a caller-supplied time that affects queue order. If it is implausible, adds a warning and returns nil.
-  /// - Parameter ahead: the maximum number of seconds after the request. The lower limit is one day before the request.
-  mutating func plausible(_ time: Instant?, ahead: Int64, called name: String) -> Instant? {
-    guard let time, !(-86_400...ahead).contains(time.seconds(since: at)) else { return time }
-    let text =
-      "'\(name)' is implausibly \(time < at ? "early" : "late"), and was not used: check its date and time zone"
-    warnings.append(EncounterWarning(.replaced, text))
-    return nil
   }
 }
 

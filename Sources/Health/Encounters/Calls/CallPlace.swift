@@ -64,9 +64,13 @@ extension DecisionView {
   }
 
   /// Merges a submitted address with the call's current one, so that a less detailed or older address erases nothing.
-  /// - Parameter isCorrection: if true, a full address replaces the known one, including fields that it omits.
+  /// - Parameters:
+  ///   - isCorrection: if true, a full address replaces the known one, including fields that it omits.
+  ///   - tasks: the call's tasks, whose requests have its earlier addresses.
   /// - Returns: the Location to store, and whether it is the same as the known one.
-  mutating func reconcile(_ stated: R4.Location, with call: Loaded<R4.Encounter>, isCorrection: Bool)
+  mutating func reconcile(
+    _ stated: R4.Location, with call: Loaded<R4.Encounter>, isCorrection: Bool, tasks: [R4.Task] = []
+  )
     throws(DecisionStop) -> (location: R4.Location, isKnown: Bool)
   {
     guard !stated.isEmpty, let id = try place(of: call),
@@ -83,60 +87,13 @@ extension DecisionView {
     }
     guard known.namesStreetOrPlace, !stated.namesStreetOrPlace else {
       guard !isCorrection, call.resource.place != nil else { return (stated, false) }
-      return try keepsAmendedPlace(of: call, against: stated) ? (known, true) : (stated, false)
+      return try weigh(stated, against: (id, known), ofAmended: call, tasks: tasks)
     }
     let text =
       "the location you gave has no street or place name, so it was combined with the call's existing address. "
       + "If the patient is somewhere else, give the whole address"
     warnings.append(EncounterWarning(.incomplete, text, about: [call.reference]))
     return (completed, false)
-  }
-
-  /// Returns true if the call's amended address should be kept instead of `stated`, the address in a later request. It
-  /// adds a warning either way.
-  ///
-  /// A sender that has not seen the amendment repeats the outdated address. So `stated` is ignored if the call's tasks
-  /// had it only before the latest amendment. Any other address is taken as the patient's new one.
-  private mutating func keepsAmendedPlace(of call: Loaded<R4.Encounter>, against stated: R4.Location)
-    throws(DecisionStop) -> Bool
-  {
-    var history: [ResourceID] = []
-    for entry in try row(Keys.openWork(call.id)).flatMap({ SharedRow($0) })?.entries ?? [] {
-      guard let id = ResourceID(entry.id, at: home),
-        let focus = try loadUnlessDamaged(R4.Task.self, id)?.resource.focus,
-        let places = try loadUnlessDamaged(R4.ServiceRequest.self, focus)?.resource.places, places.count > history.count
-      else { continue }
-      history = places
-    }
-    // Read only the four latest and the four oldest addresses, because each adds three conditions to the transaction.
-    history = Array(history.prefix(4) + history.dropFirst(4).suffix(4))
-    try need(history.flatMap { [Keys.head(R4.Location.type, $0), Keys.body(R4.Location.type, $0)] })
-    var isBeforeAmendment: Bool = false
-    for id in history {
-      guard let old = try loadUnlessDamaged(R4.Location.self, id)?.resource else { continue }
-      var restated: R4.Location = old
-      restated.json = old.json.overlaid(with: stated.json)
-      guard old.namesStreetOrPlace, old.isSamePlace(as: restated) else {
-        if !isBeforeAmendment { isBeforeAmendment = try isFromAmendment(id) }
-        continue
-      }
-      guard isBeforeAmendment else { break }
-      let text =
-        "the address in this request was ignored, because it has since been corrected on the call. "
-        + "If the patient is at the address you gave, amend the call"
-      warnings.append(EncounterWarning(.addressKept, text, about: [call.reference]))
-      return true
-    }
-    let text = "this request overwrote an address that had been amended on the call: check which address is correct"
-    warnings.append(EncounterWarning(.addressChanged, text, about: [call.reference]))
-    return false
-  }
-
-  private mutating func isFromAmendment(_ place: ResourceID) throws(DecisionStop) -> Bool {
-    guard let head = try stored(R4.Location.type, place)?.head, let record = try row(Keys.request(head.request)) else {
-      return false
-    }
-    return (try? JSONValue(parsing: record))?["operation"]?.string == AmendEncounter.name
   }
 }
 
@@ -145,7 +102,7 @@ extension R4.Location {
 
   /// True if the location has a name, description, street or parent location, and not just a postcode, town or
   /// coordinates.
-  fileprivate var namesStreetOrPlace: Bool {
+  var namesStreetOrPlace: Bool {
     let texts = [json["name"], json["description"], json["address"]?["text"], json["address"]?["line"]?[0]]
     return texts.contains { $0?.string?.unlessBlank != nil } || json["partOf"] != nil
   }
@@ -159,7 +116,7 @@ extension R4.Location {
 }
 
 extension JSONValue {
-  fileprivate func overlaid(with other: JSONValue) -> JSONValue {
+  func overlaid(with other: JSONValue) -> JSONValue {
     guard members != nil, let stated = other.members else {
       return other.string?.allSatisfy(\.isWhitespace) == true ? self : other
     }

@@ -9,6 +9,7 @@ extension AmendEncounter {
   /// it. The result names the new message as `message`.
   public struct Correction: EncounterOperation {
     public static let name: String = "correctEncounter"
+    public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
     public var encounter: ResourceID
     public var reason: String
     /// Only a finished call has an outcome.

@@ -10,6 +10,7 @@ import QuartetJSON
 /// details into a note, lists its Patient record as possibly the same person's, and warns the user to decide.
 struct MergeDuplicateCall: EncounterOperation {
   static let name: String = "joinDuplicate"
+  static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   /// The label from which this operation's request id is derived. Release 0.5.0 used the same label for the last step
   /// of its merge, so a merge that it completed is recognised as done and is not repeated.
   static let stepLabel: String = "note duplicate"
@@ -34,7 +35,7 @@ struct MergeDuplicateCall: EncounterOperation {
     var place: String?
     var patient: RowAddress?
     var patientID: ResourceID?
-    var isPatientKnown: Bool = false
+    var identity: PersonIdentity?
     var contact: String?
   }
 
@@ -45,6 +46,16 @@ struct MergeDuplicateCall: EncounterOperation {
 
   var home: Nation? { kept.home }
   var duplicateAsRead: R4.Encounter? { own?.call }
+
+  /// Refuses calls whose patients have different verified numbers. A record that could not be read refuses nothing.
+  func requireOnePatient() throws(DecisionStop) {
+    guard let mine = own?.identity, let theirs = other?.identity, mine.mustStayApart(from: theirs) else { return }
+    let text: String =
+      "the two calls are about patients with different verified numbers, so neither is a duplicate. "
+      + "If a call has the wrong patient, link it to the right one first"
+    throw .refused(
+      EncounterError(.anothersRecord, text, about: [duplicate, kept].map { "\(R4.Encounter.type)/\($0)" }))
+  }
 
   func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     guard let own, other != nil else { throw .refused(EncounterError(.unavailable, "the two calls could not be read")) }
@@ -110,7 +121,7 @@ struct MergeDuplicateCall: EncounterOperation {
         doubts.append(
           "the kept call's units have left the scene: request an ambulance if somebody is still waiting there")
       }
-      try view.spread(CallChange(priority: priority), in: kept)
+      try view.spread(CallChange(priority: priority, isDivisible: false), in: kept)
     }
     // A task that was handed over has ended unserved, but its successor may have been served.
     try view.keepWaitingTimes(of: unserved.filter { $0.successor == nil }, in: kept)
@@ -216,7 +227,9 @@ extension MergeDuplicateCall: StagedOperation {
   private func otherPatientWarning<Store>(_ reader: CheckReader<Store>) async -> EncounterWarning? {
     guard let own, let patient = own.patientID else { return nil }
     let summary: SafetySummary = await reader.safetySummary(about: .call(duplicate), adding: [], for: .duplicatePatient)
-    guard own.isPatientKnown || !summary.activeAllergies.isEmpty || !summary.warnings.isEmpty else { return nil }
+    guard own.identity?.isKnown == true || !summary.activeAllergies.isEmpty || !summary.warnings.isEmpty else {
+      return nil
+    }
     let text =
       "the two calls have different patient records. "
       + "If the duplicate's record is the correct one, link the kept call to it"
@@ -246,7 +259,7 @@ extension MergeDuplicateCall: StagedOperation {
     {
       details.patient = RowAddress(record.nation, Keys.body(R4.Patient.type, record.id))
       details.patientID = record.id
-      details.isPatientKnown = record.identity.isKnown
+      details.identity = record.identity
       details.contact = record.resource.json["contact"]?[0]?["telecom"]?[0]?["value"]?.string
     }
     return details

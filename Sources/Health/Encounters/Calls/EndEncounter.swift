@@ -4,6 +4,8 @@ import QuartetBase
 /// practice, or records why none is sent.
 public struct CloseEncounter: EncounterOperation {
   public static let name = "closeEncounter"
+  public static let traits: OperationTraits<Self> = OperationTraits(
+    creates: [R4.Communication.type], readsAllergies: false, lifts: nil)
 
   /// The post event message to the patient's practice.
   public enum Message: Hashable, Sendable, Encodable {
@@ -67,6 +69,7 @@ extension CloseEncounter: StagedOperation {
 /// nations it takes a second transaction, which can be retried by cancelling the same duplicate again.
 public struct CancelEncounter: EncounterOperation {
   public static let name = "cancelEncounter"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var encounter: ResourceID
   public var reason: String
   /// If this call is a duplicate, the encounter that is kept instead.
@@ -106,6 +109,7 @@ public struct CancelEncounter: EncounterOperation {
     var changed = loaded.resource
     if let duplicateOf {
       try requireKeepable(duplicateOf, insteadOf: loaded, &view)
+      try join?.requireOnePatient()
       changed.json.setExtension(
         R4.Encounter.duplicateURL, "valueReference", .reference(R4.Encounter.type, duplicateOf))
       // Remove the duplicate from the repeat caller index, so that one incident counts as one call.

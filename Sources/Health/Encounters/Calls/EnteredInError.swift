@@ -8,6 +8,7 @@ import QuartetModel
 /// error too. Warnings list whatever could not be changed, and retrying the request attempts those again.
 public struct MarkEnteredInError: EncounterOperation {
   public static let name = "markEnteredInError"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var encounter: ResourceID
   public var reason: String
 
@@ -42,6 +43,7 @@ extension MarkEnteredInError: StagedOperation {
 /// Marks one resource as entered in error, because its encounter was.
 struct MarkResourceInError: EncounterOperation {
   static let name = "markPartInError"
+  static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   var type: String
   var id: ResourceID
 

@@ -1,13 +1,9 @@
 import QuartetBase
 import QuartetJSON
 
-// Follow-ups that warn when a patient has lost a waiting time or a booking. A decision cannot see either, because ended
-// tasks and bookings are found only by range reads. Each first looks at the call, so that most requests read nothing.
+// Steps that look for a waiting time or a booking that a patient could lose. A decision cannot see either, because ended
+// tasks and bookings are found only by range reads.
 extension EncounterStore {
-  /// A call this young has little waiting time to lose, and its request should not wait for another read.
-  private static var uncheckedSeconds: Int64 { 600 }
-  private static var soonSeconds: Int64 { 600 }
-
   /// Returns a resource as the operation that has just committed saw it, which usually takes no read.
   fileprivate func recentlySeen<Resource: R4Resource>(
     _ type: Resource.Type, _ id: ResourceID, in home: Nation, _ clock: Deadline
@@ -20,36 +16,17 @@ extension EncounterStore {
     return try await bodies(type.type, [id], near: home, clock)[id].flatMap { Resource(json: $0) }
   }
 
-  /// Warns if a new task replaces one of its call that ended in vain after a longer wait, as after a mistaken stand-down.
-  /// If a call is reopened soon after a task was completed, that may have been a mistake too.
-  fileprivate func warningsOfLostWait(
-    of id: ResourceID, in encounter: ResourceID, of home: Nation, _ request: Request, _ clock: Deadline
-  ) async throws(EncounterError) -> [EncounterWarning] {
-    guard let call = try await recentlySeen(R4.Encounter.self, encounter, in: home, clock),
-      call.partOf != nil || request.at.seconds(since: call.start ?? request.at) > Self.uncheckedSeconds,
-      let task = try await recentlySeen(R4.Task.self, id, in: home, clock), let start = task.clockStart
-    else { return [] }
-    var calls: [ResourceID] = [encounter]
-    var earlier: ResourceID? = call.partOf
-    while let id = earlier, calls.count <= DecisionView.reopeningsMax {
-      calls.append(id)
-      earlier = try await recentlySeen(R4.Encounter.self, id, in: home, clock)?.partOf
+  /// Returns the tasks of the calls that `encounter` continues.
+  fileprivate func tasks(ofCallsBefore encounter: ResourceID, in home: Nation, _ clock: Deadline)
+    async throws(EncounterError) -> [R4.Task]
+  {
+    var (found, call): ([R4.Task], ResourceID) = ([], encounter)
+    for _ in 0..<DecisionView.reopeningsMax {
+      guard let earlier = try await recentlySeen(R4.Encounter.self, call, in: home, clock)?.partOf else { break }
+      found += try await resources(R4.Task.self, of: earlier, in: home, clock).map(\.resource)
+      call = earlier
     }
-    var ended: [(key: ResourceID, value: R4.Task)] = []
-    for call in calls {
-      ended += try await tasks(of: call, besides: id, in: home, clock).byID.filter { _, other in
-        other.isSameWork(as: task) && other.need == task.need && other.status?.isOpen == false && other.successor == nil
-      }
-    }
-    guard let (lost, last) = ended.max(by: { $0.value.changed.orLatest < $1.value.changed.orLatest }),
-      last.hasEndedInVain
-        || last.encounter?.text != encounter.text && start.seconds(since: last.changed ?? start) <= Self.soonSeconds,
-      let waited = last.clockStart, start.seconds(since: waited) > DecisionView.clockSlackSeconds
-    else { return [] }
-    let text: String =
-      "an earlier task for this patient may have ended unserved, and the new one does not count its wait. "
-      + "To keep the patient's place, request the same help once more, with the time \(waited)"
-    return [EncounterWarning(.clockStartsNow, text, about: ["\(R4.Task.type)/\(lost)"])]
+    return found
   }
 
   fileprivate func warningsOfLostBookings(of call: R4.Encounter, _ id: ResourceID, _ clock: Deadline) async
@@ -67,12 +44,13 @@ extension EncounterStore {
 }
 
 extension CheckReader {
-  func warningsOfLostWait(of id: ResourceID, in encounter: ResourceID, of home: Nation, _ request: Request) async
-    -> [EncounterWarning]
-  {
-    let found = await read(.lostWait) { try await $0.warningsOfLostWait(of: id, in: encounter, of: home, request, $1) }
-    let text: String = "the call's earlier tasks could not be read: if one was stood down, its wait does not count"
-    return found.value ?? [EncounterWarning(.clockStartsNow, text, about: ["\(R4.Encounter.type)/\(encounter)"])]
+  /// Reads the tasks that a call's own nation has of it, and of the calls that it continues.
+  func earlierTasks(of call: ResourceID) async -> [R4.Task] {
+    guard let home = call.home else { return [] }
+    return await read(.lostWait) { store, clock in
+      async let continued = store.tasks(ofCallsBefore: call, in: home, clock)
+      return try await store.resources(R4.Task.self, of: call, in: home, clock).map(\.resource) + continued
+    }.value ?? []
   }
 
   /// Warns if a call that has just ended was triaged for primary care, and all its bookings were cancelled or missed.
@@ -120,8 +98,7 @@ extension CancelAppointment: StagedOperation {
 
 extension Check {
   static let lostWait: Check = Check(
-    subject: "the call's earlier tasks", advice: "if one was stood down, its wait does not count", isBrief: true,
-    ownCodes: [.clockStartsNow])
+    subject: "the call's earlier tasks", advice: "if one was stood down, its wait does not count", isBrief: true)
   static let lostBooking: Check = Check(
     subject: "a cancelled or missed booking", advice: "make sure that the patient has the care that they need")
 }

@@ -2,6 +2,7 @@
 /// determined in the same transaction.
 public struct OpenEncounter: EncounterOperation {
   public static let name = "openEncounter"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
 
   /// The patient of the new encounter.
   public enum Subject: Hashable, Sendable, Encodable {
@@ -23,6 +24,8 @@ public struct OpenEncounter: EncounterOperation {
 
   private enum CodingKeys: CodingKey { case service, subject, encounter, status }
 
+  /// Leaves room in the encounter's row for all its notes.
+  private static let bytesMax: Int = 256 << 10
   private static let openings: [EncounterStatus] = [.planned, .arrived, .inProgress]
 
   /// Creates the operation with the initial status taken from `encounter`, or `arrived` by default.
@@ -42,18 +45,28 @@ public struct OpenEncounter: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Opened {
     try view.requireNew(encounter, "Encounter")
+    if case .new(let patient) = subject { try view.requirePossibleDates(patient) }
+    if opening != .planned { try view.requireNotAhead(encounter.toldStart.earliest, at: "Encounter.period.start") }
     return try open(&view)
   }
 
+  private var opening: EncounterStatus {
+    encounter.status.flatMap { !isStatusGiven && Self.openings.contains($0) ? $0 : nil } ?? status
+  }
+
   /// Opens the encounter. The caller must already have validated it with `requireNew`.
-  func open(_ view: inout DecisionView) throws(DecisionStop) -> Opened {
-    var status = status
-    if !isStatusGiven, let stated = encounter.status, Self.openings.contains(stated) { status = stated }
+  /// - Parameter keepsOtherSubject: whether a `subject` that names somebody else is kept as text, instead of refused.
+  func open(_ view: inout DecisionView, keepsOtherSubject: Bool = false) throws(DecisionStop) -> Opened {
+    let status: EncounterStatus = opening
     try view.require(
       Self.openings.contains(status), "Encounter.status", "an encounter must begin as planned, arrived or in-progress")
     try view.require(encounter.json["class"] != nil, "Encounter.class", "FHIR R4 requires a class")
+    try view.require(
+      encounter.json.serialized().count <= Self.bytesMax, R4.Encounter.type,
+      "a new encounter must not exceed \(Self.bytesMax >> 10) KiB: shorten its texts, or store them as a document")
     let (patientID, patient) = try subject(&view)
-    return try view.open(encounter, of: patientID, patient, at: service.code, status: status)
+    return try view.open(
+      encounter, of: patientID, patient, at: service.code, status: status, keepsOtherSubject: keepsOtherSubject)
   }
 
   private func subject(_ view: inout DecisionView) throws(DecisionStop) -> (ResourceID, R4.Patient) {
@@ -73,6 +86,7 @@ public struct OpenEncounter: EncounterOperation {
 /// complaint, address, telephone number, danger and notes are copied.
 public struct ReopenEncounter: EncounterOperation {
   public static let name = "reopenEncounter"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var encounter: ResourceID
   public var status: EncounterStatus
 
@@ -144,7 +158,7 @@ extension DecisionView {
   /// Creates an encounter, and records it as a call of the patient for repeat caller detection.
   mutating func open(
     _ draft: R4.Encounter, id given: ResourceID? = nil, of patientID: ResourceID, _ patient: R4.Patient,
-    at service: String?, status: EncounterStatus
+    at service: String?, status: EncounterStatus, keepsOtherSubject: Bool = false
   ) throws(DecisionStop) -> Opened {
     // An encounter's id normally starts with a time prefix. Omit the prefix if this request also creates a Patient
     // record (`staged` is not empty). `LinkPatient` recomputes the id in that form, to find out whether a record was
@@ -158,7 +172,7 @@ extension DecisionView {
     warn(ofAlertsIn: patient, patientID)
     var encounter = draft
     encounter.json.setMember("status", to: .string(status.rawValue))
-    let subject = try subject(stated: &encounter, of: patientID, patient)
+    let subject = try subject(stated: &encounter, of: patientID, patient, keepsOther: keepsOtherSubject)
     if let service, encounter.service != service {
       let provider = JSONValue.organisation(service).keepingWords(of: draft.json["serviceProvider"])
       encounter.json.setMember("serviceProvider", to: provider)
@@ -176,13 +190,12 @@ extension DecisionView {
     return Opened(encounter: version, patient: patientID, repeatCaller: verdict)
   }
 
-  /// Sets a new encounter's `subject` to the patient `id`. If the submitted encounter names someone else, that is
-  /// overwritten without an error.
+  /// Sets a new encounter's `subject` to the patient `id`.
   ///
   /// Returns the submitted subject, so that the user can be warned if it was overwritten. If it refers to a record that
   /// was merged into the patient's, it is the same person, so the returned reference points to the patient.
   private mutating func subject(
-    stated encounter: inout R4.Encounter, of id: ResourceID, _ patient: R4.Patient
+    stated encounter: inout R4.Encounter, of id: ResourceID, _ patient: R4.Patient, keepsOther: Bool
   ) throws(DecisionStop) -> JSONValue? {
     let given = encounter.json["subject"]
     encounter.setPatient(id)
@@ -194,8 +207,17 @@ extension DecisionView {
     let stated = SuppliedPatientReference(given, in: encounter.json)
     let agreement = stated.agreement(with: [id], [patient] + merged.map(\.patient))
     if agreement == .unconfirmed { warnings.append(.unconfirmedNumber(at: "Encounter.subject", id)) }
-    if agreement != .other { encounter.json.setMember("subject", to: stated.stored(for: id)) }
-    return given
+    guard agreement == .other else {
+      encounter.json.setMember("subject", to: stated.stored(for: id))
+      return given
+    }
+    let fault: String = "refers to another patient, not the one in the request"
+    guard keepsOther else { throw .refused(.contradicting("Encounter.subject", fault)) }
+    encounter.json.setMember("subject", to: given)
+    encounter.json.moveToInvalidPart("subject")
+    encounter.setPatient(id)
+    warnings.append(.moved("Encounter.subject", because: fault))
+    return nil
   }
 }
 

@@ -22,14 +22,17 @@ extension DecisionView {
       try requestChange(of: successor, to: priority, reason: SetDisposition.raisingReason, on: id)
       postpone(.passOn(task: successor))
     }
-    let ids = entries.filter { HandedOver($0.value) == nil }.compactMap { ResourceID($0.id, at: home) }
+    let ids = postponingBeyondLimit(
+      entries.filter { HandedOver($0.value) == nil }.compactMap { ResourceID($0.id, at: home) })
     try need(ids.flatMap { [Keys.head(R4.Task.type, $0), Keys.body(R4.Task.type, $0)] })
     var raised: [VersionedID] = []
     for id in ids {
       guard let task = try loadUnlessDamaged(R4.Task.self, id), task.resource.status?.isOpen == true else { continue }
       let isCallback = task.resource.kind == .callback
-      guard (isCallback ? rank : priority.rank) < task.resource.rank.orLeastUrgent else { continue }
-      if !kinds.contains(isCallback ? .callback : .dispatch) {
+      guard (task.resource.isTelephoneCall ? rank : priority.rank) < task.resource.rank.orLeastUrgent else { continue }
+      if task.resource.label != nil {
+        warnings.append(.notRaised("work with a label keeps its own priority", about: [task.reference]))
+      } else if !kinds.contains(isCallback ? .callback : .dispatch) {
         warnings.append(.notRaised("you lack permission to change the task", about: [task.reference]))
       } else if isCallback {
         let deadline = priority.targetSeconds.map { at.adding(seconds: $0) }

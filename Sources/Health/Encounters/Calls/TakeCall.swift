@@ -8,6 +8,7 @@ import QuartetJSON
 /// matches and any details that could not be stored.
 public struct TakeCall: EncounterOperation {
   public static let name = "takeCall"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var service: Service
   /// The patient's details as the caller gave them.
   public var patient: R4.Patient
@@ -38,8 +39,12 @@ public struct TakeCall: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Opened {
     try view.requireNew(encounter, R4.Encounter.type)
-    var details = CallerDetails(patient)
+    var details = CallerDetails(R4.Patient(json: view.withPossibleDates(patient.json)) ?? patient)
     var call = encounter
+    if call.status != .planned, let start = call.toldStart.earliest, start.seconds(since: view.now) > Request.aheadMax {
+      call.json.moveToInvalidPart("period")
+      view.warnings.append(.moved("Encounter.period", because: "is in the future"))
+    }
     // Store the telephone numbers on the call itself. An existing Patient record may have different ones, and a new
     // record may be replaced when the call is linked.
     if !details.phones.isEmpty { call.setTelephone(details.phones.joined(separator: ", ")) }
@@ -76,7 +81,7 @@ public struct TakeCall: EncounterOperation {
     view.warnings += details.warnings + found.alerts
     let subject: OpenEncounter.Subject = certain.map { .patient($0) } ?? .new(details.patient)
     let status: EncounterStatus = call.status == .planned ? .planned : call.status == .arrived ? .arrived : .inProgress
-    return try OpenEncounter(at: service, for: subject, call, status: status).open(&view)
+    return try OpenEncounter(at: service, for: subject, call, status: status).open(&view, keepsOtherSubject: true)
   }
 }
 

@@ -4,6 +4,8 @@
 /// version may not change. If two requests expect the same version, the second is refused.
 public struct RecordTriage: EncounterOperation {
   public static let name = "recordTriage"
+  public static let traits: OperationTraits<Self> = OperationTraits(
+    creates: [R4.QuestionnaireResponse.type], readsAllergies: false, lifts: nil)
   public var encounter: ResourceID
   public var response: R4.QuestionnaireResponse
   /// The previously saved response to replace, or nil to create a new one.
@@ -45,6 +47,8 @@ public struct RecordTriage: EncounterOperation {
 /// whether that minimum was applied.
 public struct SetDisposition: EncounterOperation {
   public static let name = "setDisposition"
+  public static let traits: OperationTraits<Self> = OperationTraits(
+    creates: [R4.CarePlan.type], readsAllergies: false, lifts: nil)
   public var encounter: ResourceID
   /// For example `Dx06` of ``Vocabulary/pathwaysDisposition``.
   public var disposition: Coding
@@ -110,6 +114,7 @@ extension SetDisposition: StagedOperation {
 
   func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Disposed>) async {
     let told = await reader.passOnTasks(of: &performed, priority: priority, request)
+    await reader.updateTasks(of: &performed, priority: priority, request)
     await reader.warnOfBookings(&performed)
     let raised = performed.result.raisedTasks
     performed.result.raisedTasks += told.filter(\.wasRaised).map(\.task).filter { task in

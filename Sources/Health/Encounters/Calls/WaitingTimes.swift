@@ -20,22 +20,47 @@ extension R4.Task {
 }
 
 extension DecisionView {
+  /// How long after a task has ended its wait still counts for a reopened call.
+  private static let reopeningSecondsMax: Int64 = 12 * 3_600
+
+  /// Gives a new task the wait of the last one for the same work, if that ended without reaching the patient.
+  /// - Parameter earlier: as read before the decision. One that was open then has ended since, or there would be no new one.
+  mutating func keepWait(among earlier: [R4.Task], for task: inout R4.Task) throws(DecisionStop) {
+    let own: [R4.Task] = earlier.filter { $0.isSameWork(as: task) && $0.need == task.need }
+    var same: [R4.Task] = own.filter { $0.successor == nil }
+    for var next in own.filter({ $0.successor != nil }) {
+      for _ in 0..<SyncTask.handOversMax {
+        guard let id = next.successor,
+          case .row(let bytes?) = try elsewhere(id.home ?? home, Keys.body(R4.Task.type, id), mustAnswer: false),
+          let json = try? JSONValue(parsing: bytes), let successor = R4.Task(json: json)
+        else { break }
+        next = successor
+      }
+      same.append(next)
+    }
+    guard !request.isFromPaper, let last = same.max(by: { $0.changed.orLatest < $1.changed.orLatest }),
+      last.hasEndedInVain || last.status?.isOpen == true, !last.hasReachedPatient,
+      last.encounter == task.encounter || at.seconds(since: last.changed ?? at) <= Self.reopeningSecondsMax
+    else { return }
+    task.takeWaitingTime(of: [last])
+  }
+
   /// Gives each open task of a call the waiting time of the `unserved` tasks for the same work. The patient has rung
   /// again, so a callback that they had missed no longer waits for its next attempt.
   ///
   /// For a task that was handed over, the time is stored on the original task, from which ``SyncTask`` copies it.
-  /// - Parameter need: if given, only the task for this need changes.
-  mutating func keepWaitingTimes(of unserved: [R4.Task], in call: ResourceID, for need: String? = nil)
+  /// - Parameter only: if given, the id of the one task that changes.
+  mutating func keepWaitingTimes(of unserved: [R4.Task], in call: ResourceID, only: String? = nil)
     throws(DecisionStop)
   {
-    for entry in try sharedRow(from: try row(Keys.openWork(call))).entries {
+    for entry in try sharedRow(from: try row(Keys.openWork(call))).entries where only == nil || only == entry.id {
       guard let id = ResourceID(entry.id, at: home), let task = try loadUnlessDamaged(R4.Task.self, id) else {
         continue
       }
       var changed: R4.Task = task.resource
       changed.takeWaitingTime(of: unserved.filter(changed.isSameWork))
       if let due = changed.deadline(ifPatientRingsAt: at) { changed.bringForward(to: due, at: at) }
-      guard changed != task.resource, need == nil || need == changed.need else { continue }
+      guard changed != task.resource else { continue }
       // A minimal request is of a role that may not write the callback queue.
       let isForbidden: Bool = request.isMinimal && changed.kind == .callback
       if isForbidden || changed.successor != nil { postponeOnce(.update(task: changed.successor ?? id)) }

@@ -85,7 +85,9 @@ extension RowCheck {
     if owner.status.flatMap({ EncounterStatus(rawValue: $0) })?.isTerminal == true {
       report(6, "the task is open, but its encounter has ended", name, ["\(encounter)"])
     }
-    if kind == .callback, owner.isRepeatCaller, let rank = facts.rank, rank > Priority.clinicianCallbackRank {
+    if kind == .callback, facts.label == nil, owner.isRepeatCaller, let rank = facts.rank,
+      rank > Priority.clinicianCallbackRank
+    {
       report(8, "the callback's priority is too low for a repeat caller", name)
     }
   }

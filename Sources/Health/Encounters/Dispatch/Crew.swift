@@ -2,6 +2,7 @@ import QuartetJSON
 
 extension R4.Task {
   private static let reachedURL: String = Vocabulary.extensionBase + "patient-reached"
+  private static let clearedURL: String = Vocabulary.extensionBase + "cleared-unit"
   private static let timeURL: String = Vocabulary.extensionBase + "unit-time"
 
   /// All units (ambulances or responders) on the task, the leading one first.
@@ -47,10 +48,13 @@ extension R4.Task {
   /// Records on the task that a unit has reached the patient, because a unit's own status is removed when it leaves.
   mutating func setReached(_ isSo: Bool) { json.setExtension(Self.reachedURL, "valueBoolean", isSo ? true : nil) }
 
-  /// Records that the last unit has cleared, and that none had reached the patient.
-  mutating func setNeverReached() { json.setExtension(Self.reachedURL, "valueBoolean", false) }
+  /// The unit whose `clear` returned the task to the queue, until another is sent.
+  var clearedUnit: String? {
+    get { json.extension(Self.clearedURL)?["valueString"]?.string }
+    set { json.setExtension(Self.clearedURL, "valueString", .text(newValue)) }
+  }
 
-  /// Whether the task was stood down or rejected, or was completed with no unit on scene.
+  /// Whether the task was stood down or rejected, or an earlier release completed it with no unit on scene.
   var hasEndedInVain: Bool {
     guard status == .completed else { return status?.isOpen == false }
     return json.extension(Self.reachedURL)?["valueBoolean"] == false

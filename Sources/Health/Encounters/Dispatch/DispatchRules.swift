@@ -11,6 +11,8 @@ public enum DispatchEvent: String, Hashable, Sendable, CaseIterable, Encodable {
   case progress
   /// The lead unit has finished, which completes the task.
   case clear
+  /// A unit that was clear turns out to have reached the patient, which completes the requeued task.
+  case missedArrival
   /// The lead unit cannot attend, so the task returns to the queue.
   case reject
   case standDown
@@ -34,6 +36,7 @@ extension LifeCycles {
     (from: [.accepted], event: .support, to: .accepted), (from: [.inProgress], event: .support, to: .inProgress),
     (from: [.accepted, .inProgress], event: .progress, to: .inProgress),
     (from: [.accepted, .inProgress], event: .clear, to: .completed),
+    (from: [.requested, .received], event: .missedArrival, to: .completed),
     (from: [.received, .accepted, .inProgress], event: .reject, to: .requested),
     (from: [.requested, .received, .accepted, .inProgress], event: .standDown, to: .cancelled),
     (from: [.requested, .received], event: .reassign, to: .requested),

@@ -7,6 +7,7 @@ import QuartetJSON
 /// priority, waiting time and deadline. The new task is queued at once, but is locked until the handover commits.
 struct CreateReplacementTask: EncounterOperation {
   static let name = "takeOverTask"
+  static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   var origin: ResourceID
   var service: Service
   var reason: String
@@ -65,6 +66,7 @@ struct CreateReplacementTask: EncounterOperation {
 /// index of open work, as a pointer to its successor.
 struct HandOverTask: EncounterOperation {
   static let name = "handOverTask"
+  static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   var task: ResourceID
   /// The replacement task in the other nation.
   var successor: ResourceID
@@ -99,6 +101,7 @@ struct HandOverTask: EncounterOperation {
 /// dispatcher has already claimed it.
 struct UnlockReplacementTask: EncounterOperation {
   static let name = "receiveTask"
+  static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   var task: ResourceID
 
   var home: Nation? { task.home }

@@ -7,6 +7,8 @@ extension R4.Task {
     package var callsign: String
     package var status: UnitStatus
     package var at: Instant
+    /// The ODS code of the unit's service. Nil in an entry of an earlier release.
+    var service: String?
 
     package var words: String { "\(callsign) was \(status.rawValue)" }
   }
@@ -21,18 +23,22 @@ extension R4.Task {
       let status = entry.extension("status")?["valueCode"]?.string.flatMap({ UnitStatus(rawValue: $0) }),
       let time = entry.extension("at")?["valueInstant"]?.instant
     else { return nil }
-    return MissedStatus(callsign: callsign, status: status, at: time)
+    return MissedStatus(
+      callsign: callsign, status: status, at: time, service: entry.extension("service")?["valueString"]?.string)
   }
 
   /// Replaces an earlier entry for the same unit and status, so that a mistyped time can be corrected.
   fileprivate mutating func add(_ missed: MissedStatus) {
     let others: [JSONValue] = json.elements("extension").filter { entry in
-      Self.missedStatus(entry).map { $0.callsign != missed.callsign || $0.status != missed.status } ?? true
+      guard let old = Self.missedStatus(entry), old.callsign == missed.callsign else { return true }
+      let oldService: String? = old.service ?? service
+      return old.status != missed.status || oldService != missed.service
     }
     let parts: JSONValue = [
       ["url": "callsign", "valueString": .string(missed.callsign)],
       ["url": "status", "valueCode": .string(missed.status.rawValue)],
       ["url": "at", "valueInstant": .instant(missed.at)],
+      ["url": "service", "valueString": .string(missed.service ?? "")],
     ]
     json.setMember("extension", to: .array(others + [["url": .string(Self.missedURL), "extension": parts]]))
   }
@@ -65,9 +71,21 @@ extension UpdateUnitStatus {
     }
     // `lastModified` stays, because for an ended task it says when the task ended.
     var changed: R4.Task = loaded.resource
-    changed.add(R4.Task.MissedStatus(callsign: passed.callsign, status: status, at: view.at))
+    changed.add(
+      R4.Task.MissedStatus(callsign: passed.callsign, status: status, at: view.at, service: unit.service.code))
     if status.hasReachedPatient { changed.setReached(true) }
     if passed.isPresentStatus { changed.noteStatusTime(of: unit, view.at) }
+    if status.hasReachedPatient, unit.answers(to: changed.clearedUnit), changed.intent == nil,
+      let completed = changed.status.flatMap({ LifeCycles.dispatch.next($0, .missedArrival) })
+    {
+      try attend(&view, changed)
+      try view.endRequest(of: changed, "completed")
+      changed.setLead(changed.clearedUnit)
+      changed.setUnitStatus(.clear)
+      changed.clearedUnit = nil
+      changed.endLease()
+      changed.setStatus(completed, at: passed.next ?? view.at)
+    }
     return try view.update(loaded, changed)
   }
 

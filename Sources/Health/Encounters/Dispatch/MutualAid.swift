@@ -1,6 +1,14 @@
-/// A request to hand a task over to another ambulance service, in the same nation or another. Pass it to
-/// ``EncounterStore/mutualAid(_:as:)``, which describes the steps and what happens after a crash.
-public struct MutualAid: Hashable, Sendable {
+/// Hands a task over to another ambulance service.
+///
+/// Within a nation, the task changes queue in one transaction. Across nations, it stays queued and marked as being
+/// handed over until the other service has a replacement task. The replacement can be claimed once the original has
+/// ended.
+///
+/// If the caller crashes midway, ``EncounterStore/settle(_:by:at:timeout:)`` completes the handover or rolls it back.
+/// After a minute a dispatcher may also claim the original task, which aborts the handover.
+public struct MutualAid: Hashable, EncounterOperation {
+  public static let name = "mutualAid"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var task: ResourceID
   public var service: Service
   public var reason: String
@@ -10,52 +18,49 @@ public struct MutualAid: Hashable, Sendable {
     self.service = service
     self.reason = reason
   }
+
+  public var home: Nation? { task.home }
+
+  private var reassignment: ReassignTask { ReassignTask(task: task, service: service, reason: reason) }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID { try reassignment.decide(&view) }
 }
 
-extension EncounterStore {
-  /// Hands a task over to another ambulance service.
-  ///
-  /// Within a nation, the task changes queue in one transaction. Across nations, it stays queued and marked as being
-  /// handed over until the other service has a replacement task. The replacement can be claimed once the original has
-  /// ended.
-  ///
-  /// If the caller crashes midway, ``settle(_:by:at:timeout:)`` completes the handover or rolls it back. After a minute
-  /// a dispatcher may also claim the original task, which aborts the handover.
-  public func mutualAid(
-    _ aid: MutualAid, as request: Request
-  ) async throws(EncounterError) -> Performed<VersionedID> {
-    try await reporting("mutualAid", in: aid.task.home) { () async throws(EncounterError) in
-      try await mutualAidUnreported(aid, as: request)
-    }
-  }
-
-  private func mutualAidUnreported(
-    _ aid: MutualAid, as request: Request
-  ) async throws(EncounterError) -> Performed<VersionedID> {
+extension MutualAid: CrossingOperation {
+  func run<Store>(in store: EncounterStore<Store>, as request: Request) async throws(EncounterError)
+    -> Performed<VersionedID>
+  {
     let clock = Deadline(request.deadline)
-    var aid = aid
-    aid.task = try await locate(R4.Task.type, aid.task, for: request, within: clock)
+    var aid = self
+    aid.task = try await store.locate(R4.Task.type, task, for: request, within: clock)
     var performed: Performed<VersionedID>
-    if aid.task.home == aid.service.nation {
-      performed = try await perform(
-        ReassignTask(task: aid.task, service: aid.service, reason: aid.reason), as: request.within(clock))
+    if aid.task.home == service.nation {
+      performed = try await store.perform(aid.reassignment, as: request.within(clock))
     } else {
-      let done = try await cross(
-        .task(aid.task, to: aid.service, reason: aid.reason), R4.Task.self, aid.task, as: request, within: clock)
-      performed = noting(
-        Performed(done.made, nation: aid.service.nation, revision: done.revision, isRepeat: done.isRepeat), request)
+      let done = try await store.cross(
+        .task(aid.task, to: service, reason: reason), R4.Task.self, aid.task, as: request, within: clock)
+      performed = store.noting(
+        Performed(done.made, nation: service.nation, revision: done.revision, isRepeat: done.isRepeat), request)
       performed.warnings = done.warnings
     }
-    let reader = CheckReader(self, home: aid.service.nation, clock)
-    await reader.warnOfFirstTask(performed.result.id, of: aid.service, &performed)
+    let reader = CheckReader(store, home: service.nation, clock)
+    await reader.warnOfFirstTask(performed.result.id, of: service, &performed)
     performed.warnings.append(gaps: reader.gaps)
     return performed
   }
 }
 
-/// Moves a task to the queue of another service in the same nation.
+extension EncounterStore {
+  /// The same as ``perform(_:as:)``.
+  public func mutualAid(_ aid: MutualAid, as request: Request) async throws(EncounterError) -> Performed<VersionedID> {
+    try await perform(aid, as: request)
+  }
+}
+
+/// Moves a task to the queue of another service in the same nation. Request records have this name for ``MutualAid``.
 struct ReassignTask: EncounterOperation {
   static let name = "reassignTask"
+  static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   var task: ResourceID
   var service: Service
   var reason: String

@@ -4,12 +4,14 @@ import QuartetBase
 ///
 /// If the call already has an open task for the same ``need``, the request is merged into that task: it can raise the
 /// priority, update the address and start the clock earlier. The task stays in its queue, with a warning if that is
-/// another service's. The priority and address also reach a task that was handed to another nation, and the call's
-/// other tasks.
+/// another service's, unless that service's code was evidently mistyped. The priority and address also reach a task
+/// that was handed to another nation, and the call's other tasks.
 ///
 /// To queue backup for a task that already has a unit, use a different ``need``.
 public struct RequestAmbulance: EncounterOperation {
   public static let name = "requestAmbulance"
+  public static let traits: OperationTraits<Self> = OperationTraits(
+    creates: [R4.Task.type, R4.ServiceRequest.type], readsAllergies: false, lifts: nil)
   public var encounter: ResourceID
   /// The service whose queue gets the task. If it is in another nation, the task is created in the call's nation and
   /// then handed over, as with ``MutualAid``.
@@ -20,11 +22,12 @@ public struct RequestAmbulance: EncounterOperation {
   /// The kind of help, such as `ambulance` or `backup`. A call has one open task per need. It is stored unencrypted, so
   /// it must not contain patient data.
   public var need: String
-  /// When the patient's waiting time began. The request's time is used if this is nil, in the future, or over a day
-  /// earlier.
+  /// When the patient's waiting time began. If nil, it is the request's time, or the start of the call's earlier task for
+  /// the same need if that ended without reaching the patient.
   public var clockStart: Instant?
   /// The call's earlier ServiceRequests, which supply the address if `location` is empty.
   private var earlier: [JSONValue] = []
+  private var earlierTasks: [R4.Task] = []
 
   private enum CodingKeys: CodingKey { case encounter, service, priority, location, need, clockStart }
 
@@ -50,7 +53,7 @@ public struct RequestAmbulance: EncounterOperation {
     try view.require(keyPart(need) != nil, "need", "use 1 to 64 characters from A-Z, a-z, 0-9, - and .")
     try view.requireNew(location, R4.Location.type)
     var reconciled = self
-    let (location, isKnown) = try view.reconcile(location, with: loaded, isCorrection: false)
+    let (location, isKnown) = try view.reconcile(location, with: loaded, isCorrection: false, tasks: earlierTasks)
     reconciled.location = location
     var isRaise = false
     var arranged = try reconciled.arrange(&view, loaded, &isRaise)
@@ -91,15 +94,17 @@ public struct RequestAmbulance: EncounterOperation {
   private func arrange(_ view: inout DecisionView, _ loaded: Loaded<R4.Encounter>, _ isRaise: inout Bool)
     throws(DecisionStop) -> Arranged
   {
-    let stated = view.plausible(clockStart, ahead: DecisionView.clockSlackSeconds, called: "clockStart")
-    let start = min(stated ?? view.at, view.now)
-    if let holder = try view.row(Keys.task(ofNeed: need, encounter: encounter)) {
-      try backdate(to: start, &view)
-      return try merge(&view, loaded, into: String(decoding: holder, as: UTF8.self), &isRaise)
+    try view.requireNotAhead(clockStart, at: "clockStart")
+    try view.requireNotLongBefore(loaded.resource, clockStart, at: "clockStart")
+    let start = clockStart ?? min(view.at, view.now)
+    if let row = try view.row(Keys.task(ofNeed: need, encounter: encounter)) {
+      let holder = String(decoding: row, as: UTF8.self)
+      try backdate(LocalReference(holder)?.id.text ?? "", to: start, &view)
+      return try merge(&view, loaded, into: holder, &isRaise)
     }
     if let work = try view.workElsewhere(encounter, for: need).first {
       isRaise = try priority.rank < view.evidence(R4.Task.self, work.task).rank.orLeastUrgent
-      try backdate(to: start, &view)
+      try backdate(work.origin, to: start, &view)
       return try merge(&view, loaded, into: work.task, handedOverFrom: work.origin)
     }
     try warnOfWaitingTasks(&view)
@@ -119,8 +124,9 @@ public struct RequestAmbulance: EncounterOperation {
     task.setNeed(need)
     task.setDanger(loaded.resource.scene)
     task.setPriority(priority, rank: view.rank(of: priority, for: loaded.resource))
-    try warnIfCallIsFromPaper(loaded, &view)
     task.setClock(start: start, deadline: priority.targetSeconds.map { start.adding(seconds: $0) })
+    if clockStart == nil { try view.keepWait(among: earlierTasks, for: &task) }
+    if task.clockStart == start { try warnIfCallIsFromPaper(loaded, &view) }
     if service.nation != view.home {
       // Store the handover intent with the new task, so that any client can complete the handover if this one crashes.
       let id = ResourceID(home: view.home, inMinuteOf: view.request.id, role: "task")
@@ -137,18 +143,18 @@ public struct RequestAmbulance: EncounterOperation {
   }
 
   /// Starts the clock of the task that this request joins at `start`, if the user has stated that time and it is earlier.
-  private func backdate(to start: Instant, _ view: inout DecisionView) throws(DecisionStop) {
+  private func backdate(_ task: String, to start: Instant, _ view: inout DecisionView) throws(DecisionStop) {
     guard clockStart != nil || view.request.isFromPaper else { return }
     var asked = R4.Task(.dispatch, encounter: encounter, patient: nil, at: start)
     asked.setClock(start: start, deadline: nil)
-    try view.keepWaitingTimes(of: [asked], in: encounter, for: need)
+    try view.keepWaitingTimes(of: [asked], in: encounter, only: task)
   }
 
   /// Warns if another ambulance of the call still waits for a unit, because a mistyped `need` would queue two.
   private func warnOfWaitingTasks(_ view: inout DecisionView) throws(DecisionStop) {
     let entries = try view.row(Keys.openWork(encounter)).flatMap { SharedRow($0) }?.entries ?? []
     guard entries.contains(where: { $0.value.string != R4.Task.Kind.callback.rawValue }) else { return }
-    let open = try view.openTasks(of: encounter)
+    let open = try view.openTasks(among: entries.suffix(CallChange.tasksMax))
     let unread: [String] = open.filter { $0.task == nil }.map { "\(R4.Task.type)/\($0.id)" }
     if !unread.isEmpty {
       let text = "the call has another task that could not be read: make sure that two ambulances are needed"
@@ -167,7 +173,7 @@ public struct RequestAmbulance: EncounterOperation {
   ) throws(DecisionStop) -> Arranged {
     guard let reference = LocalReference(holder) else { throw .refused(.damaged("a row of an index cannot be read")) }
     var task = try view.require(R4.Task.self, ResourceID(reference.id.text, at: view.home) ?? reference.id)
-    view.warnUnless(task, isWith: service)
+    try view.redirect(&task, to: service)
     if task.resource.lead != nil { view.warnings.append(.alreadyAssigned(task.reference)) }
     warnOfClock(of: task.resource, task.reference, &view)
     var made = ["task": VersionedID(type: R4.Task.type, id: task.id, version: task.version)]
@@ -258,7 +264,9 @@ public struct RequestAmbulance: EncounterOperation {
 extension RequestAmbulance: StagedOperation {
   func prepared<Store>(_ reader: CheckReader<Store>) async -> RequestAmbulance {
     var prepared = self
+    async let tasks = reader.earlierTasks(of: encounter)
     if location.isEmpty { prepared.earlier = await reader.requests(of: encounter) }
+    prepared.earlierTasks = await tasks
     return prepared
   }
 
@@ -291,8 +299,6 @@ extension RequestAmbulance: StagedOperation {
     }
     await reader.updateTasks(of: &performed, priority: priority, request)
     await reader.warnOfBookings(&performed)
-    guard let made else { return }
-    performed.warnings += await reader.warningsOfLostWait(of: made, in: encounter, of: performed.nation, request)
   }
 
   private static let handOverReason = "this service was asked"

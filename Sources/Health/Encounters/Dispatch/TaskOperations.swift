@@ -1,7 +1,8 @@
 /// Makes a task more urgent. It keeps its waiting time, so it never moves down the queue. If the task was handed over
-/// to another nation, its replacement is raised. The call's other open tasks and callbacks are raised too.
+/// to another nation, its replacement is raised. The call's other open tasks are raised too, except labelled ones.
 public struct UpgradePriority: EncounterOperation {
   public static let name = "upgradePriority"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var task: ResourceID
   public var priority: Priority
   public var reason: String
@@ -58,9 +59,10 @@ extension UpgradePriority: StagedOperation {
   }
 }
 
-/// Makes a task less urgent.
+/// Makes an ambulance task or a callback less urgent.
 public struct DowngradePriority: EncounterOperation {
   public static let name = "downgradePriority"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var task: ResourceID
   public var priority: Priority
   public var reason: String
@@ -74,16 +76,18 @@ public struct DowngradePriority: EncounterOperation {
   public var home: Nation? { task.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
-    let loaded = try view.task(task, .dispatch)
+    let isCallback: Bool = try view.subject(R4.Task.self, task).resource.kind == .callback
+    let loaded = try view.task(task, isCallback ? .callback : .dispatch)
     try view.requireNothingNewer(in: loaded, "priority") { $0.rank }
     // A repeat caller must stay at least as urgent as a clinician's callback. Every ambulance priority meets that
     // minimum, so requiring an ambulance priority is enough.
-    try view.requireAmbulance(priority)
+    if !isCallback { try view.requireAmbulance(priority) }
     // A task without a rank may be given any priority but the highest.
     let current: Int = loaded.resource.rank ?? 0
     try view.require(
       priority.rank > current, "priority",
       "the new priority must be less urgent than the task's current priority: to raise it, upgrade the task")
+    if isCallback { return try view.lowerCallback(loaded, to: priority, reason: reason) }
     return try view.reprioritise(loaded, to: priority, reason: reason)
   }
 }
@@ -92,6 +96,7 @@ public struct DowngradePriority: EncounterOperation {
 /// number, which fences out the previous holder.
 public struct ClaimTask: EncounterOperation {
   public static let name = "claimTask"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var task: ResourceID
   public var holder: String
   public var seconds: Int64
@@ -114,6 +119,7 @@ public struct ClaimTask: EncounterOperation {
 /// and its deadline, and a callback gets no failed attempt.
 public struct ReleaseTask: EncounterOperation {
   public static let name = "releaseTask"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var task: ResourceID
   public var lease: UInt64
 
@@ -135,6 +141,7 @@ public struct ReleaseTask: EncounterOperation {
 /// Cancels an ambulance task that is no longer needed, and frees its units.
 public struct StandDown: EncounterOperation {
   public static let name = "standDown"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var task: ResourceID
   public var reason: String
 

@@ -2,6 +2,7 @@
 /// leading unit, and any others support it.
 public struct AllocateUnit: EncounterOperation {
   public static let name = "allocateUnit"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   /// A unit's role on a task.
   public enum Part: String, Hashable, Sendable, CaseIterable, Encodable { case lead, support }
   public var task: ResourceID
@@ -34,6 +35,7 @@ public struct AllocateUnit: EncounterOperation {
       try view.requireLease(lease, on: loaded.resource.lease, of: loaded.reference)
       changed.setLead(unit.callsign)
       changed.endLease()
+      changed.clearedUnit = nil
     case .support:
       guard !unit.answers(to: changed.lead), !changed.support.contains(where: unit.answers) else {
         throw .refused(
@@ -54,11 +56,13 @@ public struct AllocateUnit: EncounterOperation {
 
 /// Records a unit's progress on a task. The leading unit's status determines the task's. Each unit reports `clear`
 /// separately: if the leading unit does, a supporting one takes the lead, and the last unit completes the task.
+/// But if nobody has reached the patient, the task then returns to its place in the queue.
 ///
-/// A status that the unit missed can be entered afterwards, by a request from paper that has its true time. That changes
-/// no present status, but a missed arrival marks the patient as reached.
+/// A status that the unit missed can be entered afterwards, by a request from paper that has its true time. A missed
+/// arrival marks the patient as reached, and completes a task that the unit's `clear` has returned to the queue.
 public struct UpdateUnitStatus: EncounterOperation {
   public static let name = "updateUnitStatus"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var task: ResourceID
   public var unit: Unit
   public var status: UnitStatus
@@ -98,11 +102,14 @@ public struct UpdateUnitStatus: EncounterOperation {
     if status == .clear, let passed = try view.passLead(of: loaded) { return passed }
     var changed = loaded.resource
     if status == .clear, !loaded.resource.hasReachedPatient {
-      changed.setNeverReached()
       let text =
-        "the task is completed, though no unit was on scene: request another ambulance if the patient still needs one. "
-        + "To divert a unit and keep the call's position in the queue, reject the task instead"
+        "no unit has reached the patient, so the task is back in its place in the queue. "
+        + "If this unit did reach the patient, enter its arrival with the time. If no ambulance is needed, stand it down"
       view.warnings.append(EncounterWarning(.notReached, text, about: [loaded.reference]))
+      return try view.advance(try view.dispatch(task, .reject)) {
+        $0.clearedUnit = $0.lead
+        $0.clearCrew()
+      }
     }
     changed.setUnitStatus(status)
     changed.noteStatusTime(of: unit, view.at)
@@ -112,7 +119,7 @@ public struct UpdateUnitStatus: EncounterOperation {
   }
 
   /// Marks the task's encounter as attended, because a crew has reached the patient.
-  private func attend(_ view: inout DecisionView, _ task: R4.Task) throws(DecisionStop) {
+  func attend(_ view: inout DecisionView, _ task: R4.Task) throws(DecisionStop) {
     guard let id = task.encounter, id.isAtHome(in: view.home) else { return }
     // The encounter may be missing here: an imported id can refer to one in another nation.
     guard let encounter = try view.loadUnlessDamaged(R4.Encounter.self, id) else { return }
@@ -156,19 +163,16 @@ public struct UpdateUnitStatus: EncounterOperation {
 /// Frees a unit that cannot attend or continue. If it was leading, a supporting unit takes the lead. If there is none,
 /// the task returns to its old position in the queue. Fails once the unit has the patient on board.
 ///
-/// Pass the unit or the claim number, so that a delayed request cannot remove a later unit or claim.
+/// The request must name the unit or the claim number, so that a delayed request cannot remove a later unit or claim.
 public struct RejectTask: EncounterOperation {
   public static let name = "rejectTask"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var task: ResourceID
   public var reason: String
-  /// The unit that cannot go; nil for the leading one. The request is refused (`conflict`) if it is not on the task.
+  /// The unit that cannot go; nil for the leading one under ``lease``. The request is refused (`conflict`) if it is not on the task.
   public var unit: Unit?
   /// The caller's claim number. The request is refused (`lease-lost`) if a later claim has superseded it.
   public var lease: UInt64?
-
-  public init(_ task: ResourceID, reason: String) {
-    self.init(task, reason: reason, unit: nil, lease: nil)
-  }
 
   public init(_ task: ResourceID, reason: String, unit: Unit?, lease: UInt64? = nil) {
     self.task = task
@@ -180,6 +184,9 @@ public struct RejectTask: EncounterOperation {
   public var home: Nation? { task.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    try view.require(
+      unit != nil || lease != nil, "unit",
+      "name the unit (--unit) or your claim (--lease), so that this cannot take a later unit off the task")
     let item = try view.dispatch(task, .reject)
     let (present, about) = (item.loaded.resource, [item.loaded.reference])
     if let lease, lease != present.lease?.number {
@@ -205,13 +212,6 @@ public struct RejectTask: EncounterOperation {
           .conflict, "this unit is not on the task, so the task was not changed", about: about))
     }
     try Self.requireNoPatient(present.unitStatus, about)
-    if lease == nil, let claim = present.lease, claim.isRunning(at: view.now) {
-      view.warnings.append(
-        EncounterWarning(
-          .claimEnded,
-          "rejecting the task ended claim \(claim.number), which was still active: tell the dispatcher who held it",
-          about: about))
-    }
     var rejected = item.loaded
     rejected.resource.setReason(reason)
     if let passed = try view.passLead(of: rejected) { return passed }

@@ -63,6 +63,7 @@ extension DecisionView {
     if let expected = request.expectedVersion, expected != loaded.version {
       throw .refused(.wrongVersion(loaded.version, not: expected, of: loaded.reference))
     }
+    if request.isFromPaper { try requireNotLongBefore(loaded.resource, at, at: "request.at") }
     return loaded
   }
 
@@ -201,6 +202,7 @@ extension DecisionView {
     let index = IndexEntries(home: home, secrets: secrets)
     for var staged in staged.sorted(by: { ($0.type, $0.id) < ($1.type, $1.id) }) {
       if var task = R4.Task(json: staged.body), !task.writeOut() { staged.body = task.json }
+      try requireShortReason(in: staged)
       finishContent(of: &staged)
       versions.append(try writeVersion(staged))
       var before = staged.before.map { index.of(staged.type, staged.id, $0.body) } ?? []

@@ -29,6 +29,7 @@ extension DecisionView {
     let loaded = isSubject ? try subject(R4.Encounter.self, id) : try require(R4.Encounter.self, id)
     try loaded.resource.requireNotArchived()
     let status = try next(LifeCycles.encounter, loaded.resource.status, event, of: loaded.reference)
+    if status.isTerminal, status != .enteredInError, status != loaded.resource.status { try requireStarted(loaded.resource) }
     note(encounter: id, patient: loaded.resource.patient)
     return (loaded, status)
   }
@@ -183,6 +184,21 @@ extension DecisionView {
       guard let fault = SNOMEDCode.fault(system: coding["system"]?.string, code: coding["code"]?.string) else { continue }
       throw .refused(.invalid("\(path).coding[\(place)].code", "the code \(fault)"))
     }
+  }
+
+  /// Refuses a long reason or outcome, which every later version of the resource would repeat.
+  func requireShortReason(in staged: Staged) throws(DecisionStop) {
+    guard !sentWhole.contains(staged.id) else { return }
+    func reasons(_ json: JSONValue) -> [String] {
+      let texts: [JSONValue?] = [
+        json["statusReason"]?["text"], json["cancelationReason"]?["text"], json["output"]?[0]?["valueString"],
+        json.extension(R4.Encounter.reasonURL)?["valueString"], json.extension(LinkPatient.reasonURL)?["valueString"],
+      ]
+      return texts.compactMap { $0?.string }.filter { $0.utf8.count > AmendEncounter.textBytesMax }
+    }
+    try require(
+      reasons(staged.body).allSatisfy { staged.before.map { reasons($0.body) }?.contains($0) == true }, "reason",
+      "a reason or outcome must not exceed \(AmendEncounter.textBytesMax) bytes")
   }
 
   func require(_ condition: Bool, _ path: String, _ message: @autoclosure () -> String) throws(DecisionStop) {

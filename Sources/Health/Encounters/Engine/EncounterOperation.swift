@@ -13,6 +13,7 @@ public protocol EncounterOperation: Sendable, Encodable {
   associatedtype Result: RecordedResult
   /// As in the request's record and the audit.
   static var name: String { get }
+  static var traits: OperationTraits<Self> { get }
   /// The keyspace that it changes: told by its arguments alone. Nil when an id in them does not tell its home.
   var home: Nation? { get }
   /// Decides what changes, or why nothing does.

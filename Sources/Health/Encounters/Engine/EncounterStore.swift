@@ -112,11 +112,14 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     _ operation: Work, as request: Request
   ) async throws(EncounterError) -> Performed<Work.Result> {
     try await reporting(Work.name, in: operation.home) { () async throws(EncounterError) in
-      try await performUnreported(operation, as: request)
+      guard let crossing = operation as? any CrossingOperation<Work.Result> else {
+        return try await performUnreported(operation, as: request)
+      }
+      return try await crossing.run(in: self, as: request)
     }
   }
 
-  /// For a caller that reports the operation to the client's hook itself.
+  /// Runs an operation's own decision, for a caller that reports it to the client's hook.
   func performUnreported<Work: EncounterOperation>(
     _ operation: Work, as request: Request
   ) async throws(EncounterError) -> Performed<Work.Result> {
@@ -130,12 +133,12 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
       try await steps?.check(before, request)
       // With keys that do not fit, even a step's reads would send hashes of the patient's numbers, which the wrong keys
       // may not hide.
-      let mismatch = try await fingerprintMismatch(in: operation.home, clock)
-      if mismatch != nil { steps = nil }
+      let refusal = try await fingerprintMismatch(in: operation.home, clock) ?? request.refusal
+      if refusal != nil { steps = nil }
       if !request.isMinimal { steps = await steps?.prepared(before) }
       operation = steps as? Work ?? operation
       var performed = try await namingBadRows { [operation, steps] (store) async throws(EncounterError) in
-        try await store.carryOut(operation, steps, as: request, refusing: mismatch, before, reader)
+        try await store.carryOut(operation, steps, as: request, refusing: refusal, before, reader)
       }
       await steps?.followUp(reader, request, &performed)
       performed.warnings.append(gaps: reader.gaps)
@@ -162,9 +165,9 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     return store(of: nation).cipher.hasOwnFingerprint ? nil : try await sealMismatch(in: nation, timeout: clock.rest)
   }
 
-  /// - Parameter mismatch: if set, the request gets this error, unless it is a repeat.
+  /// - Parameter refusal: if set, the request gets this error, unless it is a repeat.
   private func carryOut<Work: EncounterOperation>(
-    _ operation: Work, _ steps: (any StagedOperation)?, as request: Request, refusing mismatch: EncounterError?,
+    _ operation: Work, _ steps: (any StagedOperation)?, as request: Request, refusing refusal: EncounterError?,
     _ before: CheckReader<Store>, _ reader: CheckReader<Store>
   ) async throws(EncounterError) -> Performed<Work.Result> {
     let clock = reader.clock
@@ -179,7 +182,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     try requireHappened(request)
     var unrecorded = try await reader.checkNumbers(steps, request)
     var performance = Performance(operation, as: request, home: home, secrets: secrets, recent: recent)
-    var demand = if let mismatch { performance.refuseUnlessRepeat(mismatch) } else { performance.start() }
+    var demand = if let refusal { performance.refuseUnlessRepeat(refusal) } else { performance.start() }
     var advice: (any Advice)?
     var hasTriedToCommit = false
     func awaitAdvice() async -> Bool {

@@ -26,7 +26,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let pastSupply = Code("past-supply")
     /// A supporting unit has left the task, and nothing is queued in its place.
     public static let notRequeued = Code("not-requeued")
-    /// An ambulance request has overwritten an address that was set by amending the call.
+    /// An ambulance request gave a new address. The one that was set by amending the call is shown with it.
     public static let addressChanged = Code("address-changed")
     /// An ambulance request gave an outdated address. It was ignored, and the call keeps its corrected address.
     public static let addressKept = Code("address-kept")
@@ -42,8 +42,6 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     /// An encounter was entered in error, but a prescription or booking may not have been cancelled, or the pharmacy
     /// was not told.
     public static let notWithdrawn = Code("not-withdrawn")
-    /// The request ended an active claim on the task without giving its claim number.
-    public static let claimEnded = Code("claim-ended")
     /// The slot's end time has already passed.
     public static let slotOver = Code("slot-over")
     /// The record says that the patient has died.
@@ -146,7 +144,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let leadPassed = Code("lead-passed")
     /// A unit was released from its task although, by its last status, it still has the patient on board.
     public static let patientOnBoard = Code("patient-on-board")
-    /// A task was completed, and no unit had reported that it reached the patient.
+    /// No unit has reported that it reached the patient, so a task has returned to the queue, or a call has ended unserved.
     public static let notReached = Code("not-reached")
     /// A reference leads to no stored resource, and was kept as it is.
     public static let unresolved = Code("unresolved")

@@ -29,6 +29,10 @@ public struct Request: Hashable, Sendable {
   package var sentArguments: SentArguments?
   /// The identifiers that a sender gave to a patient or encounter in this operation, so that they are indexed.
   package var ownIdentifiers: Set<SourceID> = []
+  /// Why a server does not accept the request. A request that was carried out before still gets its stored answer.
+  package var refusal: EncounterError?
+  /// Whether a merge repeats one that an imported file states. The source may have replaced a verified number that way.
+  var isSourcesMerge = false
   /// Whether it runs although a restore has undone it. Only the steps that tidy up a request over a border do.
   var replacesUndone = false
   /// Whether the operation leaves out what it can do without. See ``StagedOperation/fallback(after:of:)``.

@@ -30,8 +30,12 @@ package struct UndoneOperation {
   /// The name shown for an operation whose request record cannot be decrypted.
   package static let unreadableName = "unreadable"
   private static let unitPrefix = "u/"
-  private static let slotClaimPrefix = "un/slot/"
-  private static let messagePrefix = "r/\(R4.Communication.type)/"
+  /// The effects that a new row under each prefix shows. ``UndoneChange`` finds the other effects.
+  private static let effectsOfNewRows: [(prefix: String, effect: RealWorldEffect)] = [
+    ("r/\(R4.ServiceRequest.type)/", .ambulanceRequest), ("r/\(R4.MedicationRequest.type)/", .prescription),
+    ("r/\(R4.MedicationDispense.type)/", .dispense), ("r/\(R4.Communication.type)/", .message),
+    (unitPrefix, .unit), ("un/slot/", .booking),
+  ]
 
   package let request: Identifier
   package let name: String
@@ -101,7 +105,8 @@ package struct UndoneOperation {
       marker = nil
     } else {
       let patients = UndoneChange.all(in: rows, of: nation, types: [R4.Patient.type])
-      let found = Set(Self.effects(of: record.operation, rows: rows) + (changes + patients).flatMap(\.effects))
+      let created = Self.effectsOfNewRows.filter { !Self.newKeys(in: rows, under: $0.prefix).isEmpty }
+      let found = Set(created.map(\.effect) + (changes + patients).flatMap(\.effects))
       effects = RealWorldEffect.allCases.filter(found.contains)
       marker = (row.key, Value(Self.marked(record, id: id, undoneAt: row.revision).bytes))
     }
@@ -115,19 +120,6 @@ package struct UndoneOperation {
       agent: Agent(user: "", role: "", organisation: "", software: ""), correlation: .zero,
       at: row.stamp.flatMap { Instant(milliseconds: $0.time.milliseconds) } ?? SharedRow.epoch, patient: nil,
       encounter: nil)
-  }
-
-  /// Returns the real-world effects that can be inferred from the operation's name and the rows that it created. For
-  /// example, a new unit row means that a unit was dispatched. ``UndoneChange`` finds the other effects.
-  private static func effects(of operation: String, rows: [StateRow]) -> [RealWorldEffect] {
-    var effects: [RealWorldEffect] = []
-    if operation == RequestAmbulance.name { effects.append(.ambulanceRequest) }
-    if operation == IssuePrescription.name { effects.append(.prescription) }
-    if [RecordDispense.name, RecordDispense.Supply.name].contains(operation) { effects.append(.dispense) }
-    if !newKeys(in: rows, under: unitPrefix).isEmpty { effects.append(.unit) }
-    if !newKeys(in: rows, under: slotClaimPrefix).isEmpty { effects.append(.booking) }
-    if !newKeys(in: rows, under: messagePrefix).isEmpty { effects.append(.message) }
-    return effects
   }
 
   /// Puts the most urgent task first, and the call last.

@@ -10,6 +10,7 @@ import QuartetModel
 /// that remain.
 public struct FinishLink: EncounterOperation {
   public static let name = "finishLink"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var encounter: ResourceID
 
   public init(of encounter: ResourceID) { self.encounter = encounter }

@@ -4,6 +4,7 @@ import QuartetJSON
 /// Updates one resource to refer to the patient to whom its call was linked.
 struct RelinkResource: EncounterOperation {
   static let name = "movePart"
+  static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   var type: String
   var id: ResourceID
 
@@ -29,6 +30,7 @@ struct RelinkResource: EncounterOperation {
 /// Queues a message to a pharmacy or clinic with the corrected patient of a prescription or booking.
 struct NotifyOfRelink: EncounterOperation {
   static let name = "tellOfLink"
+  static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   var encounter: ResourceID
   var type: String
   var order: ResourceID

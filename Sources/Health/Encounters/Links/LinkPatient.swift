@@ -7,6 +7,9 @@
 /// is undone first. Afterwards the call's resources are updated, as with ``FinishLink``.
 public struct LinkPatient: EncounterOperation {
   public static let name = "linkPatient"
+  public static let traits: OperationTraits<Self> = OperationTraits(
+    creates: [], readsAllergies: false,
+    lifts: { [.moving(.encounter($0.encounter, near: .england), to: $0.patient, reason: $0.reason)] })
   public var encounter: ResourceID
   /// The patient to link the call to, in any nation.
   public var patient: ResourceID
@@ -78,7 +81,7 @@ public struct LinkPatient: EncounterOperation {
       view.warnOfCrew(on: task)
       var changed = task.resource
       changed.json.setMember("for", to: .reference(R4.Patient.type, patient))
-      if verdict.answer == .yes, task.resource.kind == .callback {
+      if verdict.answer == .yes, task.resource.isTelephoneCall {
         changed.raiseToCallback()
         changed.bringForward(to: view.at.adding(seconds: Priority.clinicianCallbackSeconds), at: view.at)
       }

@@ -3,12 +3,20 @@ import QuartetBase
 /// Claims an outbox message for one sender for a limited time.
 ///
 /// If a prescription or post event message belongs to a call that was entered in error, the claim is refused
-/// (`invariant`, rule 17) and the message is removed from the outbox.
+/// (`invariant`, rule 17) and the message is removed from the outbox. So is a prescription whose items were all cancelled
+/// (`invalid-transition`).
 public struct ClaimMessage: EncounterOperation {
   public static let name = "claimMessage"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var message: ResourceID
   public var holder: String
   public var seconds: Int64
+  /// The items of the prescription that the message issues. A cancellation is final, so they need not be pinned.
+  private var items: [(id: ResourceID, isCancelled: Bool, hasMoved: Bool)] = []
+
+  private enum CodingKeys: CodingKey { case message, holder, seconds }
+
+  private var isCancelled: Bool { !items.isEmpty && items.allSatisfy(\.isCancelled) }
 
   public init(_ message: ResourceID, holder: String, seconds: Int64 = 60) {
     self.message = message
@@ -22,6 +30,10 @@ public struct ClaimMessage: EncounterOperation {
     let (loaded, status) = try view.message(message, .claim)
     let lease = try view.claim(after: loaded.resource.lease, holder: holder, seconds: seconds, of: loaded.reference)
     if loaded.resource.endsWithItsCall { try requireCallNotInError(loaded, &view) }
+    guard !isCancelled else {
+      let text: String = "the prescription was cancelled: do not send the message"
+      throw .refused(EncounterError(.invalidTransition, text, about: [loaded.reference]))
+    }
     var changed = loaded.resource
     changed.setStatus(status)
     lease.write(to: &changed.json)
@@ -52,44 +64,52 @@ extension ClaimMessage: StagedOperation {
     minimal(request, if: error.code == .unauthorised)
   }
 
-  /// Removes the message from the outbox if the claim was refused because its call was entered in error. This takes a
-  /// second transaction, since a refused request writes nothing. If it fails, the next claim tries again.
-  func recover<Store>(from error: EncounterError, of request: Request, _ reader: CheckReader<Store>) async -> Request? {
-    guard error.rule == 17 else { return nil }
-    let stopping = GiveUpMessage(message, reason: "its encounter was entered in error")
-    _ = try? await reader.perform(stopping, as: request.step("stop"))
-    return nil
-  }
-
-  /// Warns if the message's prescription items were cancelled or dispensed elsewhere. This runs after the transaction,
-  /// because a sender may lack permission to read the items.
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Claimed>) async {
-    let home: Nation = performed.nation
-    let changed: CheckResult<[ResourceID]> = await reader.read(.sentItems) { store, clock in
-      let claimed = try await store.read(R4.Communication.self, message, timeout: clock.rest).resource
-      guard claimed.topic == .issue, let call = claimed.encounter else { return [] }
+  /// Reads the items here, because a sender may lack permission to read them.
+  func prepared<Store>(_ reader: CheckReader<Store>) async -> ClaimMessage {
+    guard let home else { return self }
+    var prepared: ClaimMessage = self
+    let found = await reader.read(.sentItems) { (store, clock) -> [(ResourceID, Bool, Bool)] in
+      guard
+        let claimed = try await store.bodies(R4.Communication.type, [message], near: home, clock)[message].flatMap(
+          R4.Communication.init(json:)), claimed.topic == .issue, let call = claimed.encounter
+      else { return [] }
       let items = try await store.resources(R4.MedicationRequest.self, of: call, in: home, clock)
       let first: ResourceID? = claimed.json["about"]?[0]?.referenced(R4.MedicationRequest.type)
       guard let number = items.first(where: { $0.id == first })?.resource.group?.value else { return [] }
       let recipient: String? = claimed.json["recipient"]?[0]?.organisationCode
-      return items.filter { item in
-        let hasMoved: Bool = recipient != nil && item.resource.pharmacy != recipient
-        return item.resource.group?.value == number
-          && (hasMoved || [.cancelled, .stopped].contains(item.resource.status))
-      }.map(\.id)
+      return items.filter { $0.resource.group?.value == number }.map { id, item in
+        (id, [.cancelled, .stopped].contains(item.status), recipient != nil && item.pharmacy != recipient)
+      }
     }
-    guard let items = changed.value, !items.isEmpty else { return }
+    prepared.items = found.value ?? []
+    return prepared
+  }
+
+  /// Removes a message that must not be sent from the outbox. This takes a second transaction, since a refused request
+  /// writes nothing. If it fails, the next claim tries again.
+  func recover<Store>(from error: EncounterError, of request: Request, _ reader: CheckReader<Store>) async -> Request? {
+    guard error.rule == 17 || error.code == .invalidTransition && isCancelled else { return nil }
+    let reason: String = error.rule == 17 ? "its encounter was entered in error" : "its prescription was cancelled"
+    _ = try? await reader.perform(GiveUpMessage(message, reason: reason), as: request.step("stop"))
+    return nil
+  }
+
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Claimed>) async {
+    let changed: [String] = items.filter { $0.isCancelled || $0.hasMoved }.map {
+      "\(R4.MedicationRequest.type)/\($0.id)"
+    }
+    guard !changed.isEmpty else { return }
     let text =
       "these items were cancelled, or dispensed elsewhere: leave them out of the message. "
       + "If no items remain, give up the message instead of sending it"
-    performed.warnings.append(
-      EncounterWarning(.superseded, text, about: items.map { "\(R4.MedicationRequest.type)/\($0)" }))
+    performed.warnings.append(EncounterWarning(.superseded, text, about: changed))
   }
 }
 
 /// Queues a message that cancels the prescription sent by an earlier message. The prescription items are not changed.
 struct RetractMessage: EncounterOperation {
   static let name: String = "retractMessage"
+  static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   var message: ResourceID
 
   var home: Nation? { message.home }
@@ -114,6 +134,7 @@ struct RetractMessage: EncounterOperation {
 /// id.
 public struct AcknowledgeMessage: EncounterOperation {
   public static let name = "acknowledgeMessage"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var message: ResourceID
   public var lease: UInt64
 
@@ -145,6 +166,7 @@ public struct AcknowledgeMessage: EncounterOperation {
 /// Returns a message to the outbox after a failed attempt, to be retried at `due`.
 public struct PutBackMessage: EncounterOperation {
   public static let name = "putBackMessage"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var message: ResourceID
   public var lease: UInt64
   public var due: Instant
@@ -174,6 +196,7 @@ public struct PutBackMessage: EncounterOperation {
 /// Abandons a message and removes it from the outbox. A person must follow up instead.
 public struct GiveUpMessage: EncounterOperation {
   public static let name = "giveUpMessage"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var message: ResourceID
   public var reason: String
 

@@ -15,8 +15,15 @@ package struct AdditionalPatientDetails: Hashable, Sendable, Encodable {
   }
 
   func apply(_ view: inout DecisionView) throws(DecisionStop) {
-    guard let other = R4.Patient(json: patient) else { return }
+    guard var other = R4.Patient(json: patient) else { return }
     let loaded = try view.require(R4.Patient.self, record)
+    // Only the death is taken over, so it is judged by the record's date of birth if this source has none.
+    if let born = loaded.resource.json["birthDate"] { other.json.fillMember("birthDate", with: born) }
+    if other.isDeceased, other.hasImpossibleDates(at: view.now), !loaded.resource.isDeceased {
+      let text: String = "the death was not stored, because it is in the future or before the birth: correct it"
+      view.warnings.append(EncounterWarning(.replaced, text, about: [loaded.reference]))
+      other.json.setMember("deceasedDateTime", to: nil)
+    }
     var changed = loaded.resource
     let gained = changed.takeAlerts(from: other)
     // Refuse to add an alert to a merged record. Readers use the surviving record, so they would not see it.

@@ -7,6 +7,8 @@ import QuartetJSON
 /// ``EncounterStore/releaseClaim(on:timeout:)`` frees it.
 public struct CorrectNumber: EncounterOperation {
   public static let name = "correctNumber"
+  public static let traits: OperationTraits<Self> = OperationTraits(
+    creates: [], readsAllergies: false, lifts: { [.renumbering($0.patient)] })
   public var patient: ResourceID
   /// The new number, as ten digits.
   public private(set) var number: String
@@ -25,12 +27,13 @@ public struct CorrectNumber: EncounterOperation {
     guard let number = try? PatientNumber(number) else {
       throw .refused(.invalid("number", "the number is not a valid NHS, CHI or H&C number"))
     }
-    var changed = try view.require(R4.Patient.self, patient).resource
+    let loaded = try view.subject(R4.Patient.self, patient)
+    var changed = loaded.resource
     let others = (changed.json["identifier"]?.array ?? []).filter {
       $0["system"]?.string.flatMap { PatientNumber.Scheme(system: $0) } != number.scheme
     }
     let right = R4.Patient(number, isVerified: isVerified, tracedIn: view.home).json["identifier"]?.array ?? []
     changed.json.setMember("identifier", to: .array(right + others))
-    return try AmendPatient(patient, to: changed).decide(&view)
+    return try AmendPatient(patient, to: changed).replace(loaded, &view)
   }
 }

@@ -1,10 +1,19 @@
 import QuartetBase
+import QuartetIdentifiers
 
 /// Merges two records of the same person. `duplicate` becomes inactive and links to `survivor`, which links back.
 ///
-/// If the records have different home nations, use ``EncounterStore/merge(_:as:)``.
+/// The result is the duplicate's record. Records with different verified numbers of one kind are refused.
+///
+/// Across nations, the survivor gets its link first, and then the duplicate is deactivated. If two requests
+/// concurrently merge the same records in opposite directions, one fails with `conflict`, so one record always stays
+/// active. If the caller crashes between the steps, ``EncounterStore/settle(_:by:at:timeout:)`` completes the merge or
+/// rolls it back.
 public struct MergePatients: EncounterOperation {
   public static let name = "mergePatients"
+  public static let traits: OperationTraits<Self> = OperationTraits(
+    creates: [], readsAllergies: false,
+    lifts: { [.moving(.patient($0.duplicate, near: .england), to: $0.survivor, reason: nil)] })
   public var duplicate: ResourceID
   public var survivor: ResourceID
 
@@ -22,14 +31,7 @@ public struct MergePatients: EncounterOperation {
     try view.requireMergeable(loaded.resource, duplicate)
     var staying = try view.activePatient(survivor)
     view.warn(ifTwoPeople: loaded.resource, staying, about: [duplicate, survivor])
-    let identity = PersonIdentity(patient: loaded.resource.json)
-    if identity.hasDifferentVerifiedNumber(from: PersonIdentity(patient: staying.json)) {
-      view.warnings.append(
-        EncounterWarning(
-          .contradiction,
-          "the two records have different verified numbers: if they are two people, tell an administrator at once",
-          about: [duplicate, survivor].map { "\(R4.Patient.type)/\($0)" }))
-    }
+    try view.requireOnePerson((duplicate, loaded.resource), (survivor, staying))
     if try view.home(of: R4.Patient.type, survivor) == view.home {
       staying.setReplaces(duplicate, true)
       view.warn(ofGained: staying.takeAlerts(from: loaded.resource), survivor)
@@ -53,8 +55,7 @@ public struct MergePatients: EncounterOperation {
   ) throws(DecisionStop) {
     guard staying.replaces(duplicate) else {
       throw .refused(
-        .invalid(
-          "survivor", "the records are in different nations: use EncounterStore.merge or 'quartet patient merge'"))
+        EncounterError(.conflict, "the survivor has no link to the duplicate: merge again", about: [loaded.reference]))
     }
     // The previous step copied the duplicate's alerts to the survivor. Refuse if an alert is missing there, because
     // this transaction cannot write to the survivor's nation.
@@ -78,6 +79,7 @@ public struct MergePatients: EncounterOperation {
 /// Prepares a merge across nations: links the surviving record to the duplicate, and copies the duplicate's alerts.
 package struct AnnounceMerge: EncounterOperation {
   package static let name = "announceMerge"
+  package static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   var duplicate: ResourceID
   var survivor: ResourceID
 
@@ -95,6 +97,7 @@ package struct AnnounceMerge: EncounterOperation {
     // Accept a duplicate that already links to this survivor. An import may store that link without the link back.
     if merged.replacedBy != survivor { try view.requireMergeable(merged, duplicate) }
     var staying = try view.activePatient(survivor)
+    if merged.replacedBy != survivor { try view.requireOnePerson((duplicate, merged), (survivor, staying)) }
     let gained = staying.takeAlerts(from: merged)
     view.warn(ofGained: gained, survivor)
     guard !staying.replaces(duplicate) || !gained.isEmpty else {
@@ -108,6 +111,7 @@ package struct AnnounceMerge: EncounterOperation {
 /// Removes the link that `AnnounceMerge` added to the survivor, unless the duplicate has in fact been merged into it.
 struct WithdrawMerge: EncounterOperation {
   static let name = "withdrawMerge"
+  static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   var duplicate: ResourceID
   var survivor: ResourceID
 
@@ -141,45 +145,56 @@ extension DecisionView {
     }
   }
 
+  /// Refuses to join two records whose verified numbers differ, counting the records that were merged into either.
+  fileprivate mutating func requireOnePerson(_ records: (id: ResourceID, patient: R4.Patient)...) throws(DecisionStop) {
+    guard !request.isSourcesMerge else { return }
+    var identities: [PersonIdentity] = []
+    for (id, patient) in records {
+      var identity = PersonIdentity(patient: patient.json)
+      let own: Set<PatientNumber.Scheme> = Set(identity.verified.map(\.scheme))
+      // A record's own number overrides one of the same kind in a record that an import or an earlier release merged.
+      for former in try merged(into: patient, id).records.map({ PersonIdentity(patient: $0.patient.json) })
+      where own.isDisjoint(with: former.verified.map(\.scheme)) { identity.add(former) }
+      identities.append(identity)
+    }
+    guard identities[0].mustStayApart(from: identities[1]) else { return }
+    let text: String =
+      "the records have different verified numbers, so they are two people's. "
+      + "If a number is wrong, correct it with 'quartet patient correct-number' ($correctNumber), and merge again"
+    throw .refused(EncounterError(.anothersRecord, text, about: records.map { "\(R4.Patient.type)/\($0.id)" }))
+  }
+
   mutating func warn(ofGained alerts: [PatientAlert], _ id: ResourceID) {
     warnings += alerts.map { .gained($0, id) }
   }
 }
 
-extension EncounterStore {
-  /// Merges two records of the same person. The duplicate becomes inactive and links to the survivor, which links back.
-  ///
-  /// Across nations, the survivor gets its link first, and then the duplicate is deactivated. If two requests
-  /// concurrently merge the same records in opposite directions, one fails with `conflict`, so one record always stays
-  /// active. If the caller crashes between the steps, ``settle(_:by:at:timeout:)`` completes the merge or rolls it
-  /// back.
-  ///
-  /// - Returns: the duplicate's record.
-  @discardableResult
-  public func merge(
-    _ merging: MergePatients, as request: Request
-  ) async throws(EncounterError) -> Performed<VersionedID> {
-    try await reporting(MergePatients.name, in: merging.home) { () async throws(EncounterError) in
-      try await mergeUnreported(merging, as: request)
-    }
-  }
-
-  private func mergeUnreported(
-    _ merging: MergePatients, as request: Request
-  ) async throws(EncounterError) -> Performed<VersionedID> {
+extension MergePatients: CrossingOperation {
+  func run<Store>(in store: EncounterStore<Store>, as request: Request) async throws(EncounterError)
+    -> Performed<VersionedID>
+  {
     let clock = Deadline(request.deadline)
-    var merging = merging
-    merging.duplicate = try await locate(R4.Patient.type, merging.duplicate, for: request, within: clock)
-    merging.survivor = try await locate(R4.Patient.type, merging.survivor, for: request, within: clock)
-    let duplicate = merging.duplicate
-    guard let home = duplicate.home, merging.survivor.home != home else {
-      return try await performUnreported(merging, as: request.within(clock))
+    var located = self
+    located.duplicate = try await store.locate(R4.Patient.type, duplicate, for: request, within: clock)
+    located.survivor = try await store.locate(R4.Patient.type, survivor, for: request, within: clock)
+    guard let home = located.home, located.survivor.home != home else {
+      return try await store.performUnreported(located, as: request.within(clock))
     }
-    let done = try await cross(
-      .record(duplicate, into: merging.survivor), R4.Patient.self, duplicate, as: request, within: clock)
-    var performed = Performed(done.ended, nation: home, revision: done.revision, isRepeat: done.isRepeat)
-    performed.warnings = done.warnings
-    return noting(performed, request)
+    let done = try await store.cross(
+      .record(located.duplicate, into: located.survivor), R4.Patient.self, located.duplicate, as: request, within: clock
+    )
+    let performed = Performed(done.ended, nation: home, revision: done.revision, isRepeat: done.isRepeat)
+    return store.noting(performed.warning(done.warnings), request)
+  }
+}
+
+extension EncounterStore {
+  /// The same as ``perform(_:as:)``.
+  @discardableResult
+  public func merge(_ merging: MergePatients, as request: Request) async throws(EncounterError)
+    -> Performed<VersionedID>
+  {
+    try await perform(merging, as: request)
   }
 
   /// Completes a merge that an import has recorded in only one of the two records. Records that are still unmerged and
@@ -214,6 +229,8 @@ extension EncounterStore {
     if let text = new.identity.contradictions(withEarlier: old.identity).text {
       return left("they differ in \(text). If they are the same person, use 'quartet patient merge'")
     }
-    return try await merge(MergePatients(old.id, into: to.id), as: request).warnings
+    var request: Request = request
+    request.isSourcesMerge = true
+    return try await perform(MergePatients(old.id, into: to.id), as: request).warnings
   }
 }

@@ -99,6 +99,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   /// True if the record has a number, a name or a date of birth to compare.
   public var isKnown: Bool { !numbers.isEmpty || !names.isEmpty || birthDate != nil }
 
+  private var isIdentified: Bool { !numbers.isEmpty || birthDate != nil || names.contains { !$0.isTemporary } }
+
   /// Why two records are not of the same person.
   public enum Difference: Hashable, Sendable, CustomStringConvertible {
     case number
@@ -273,12 +275,25 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
       && !Set(verified.map(\.scheme)).isDisjoint(with: other.verified.map(\.scheme))
   }
 
+  /// Returns true if both records have verified numbers of one scheme, and none of those in common. No operation joins
+  /// such records, whatever else they share.
+  func mustStayApart(from other: PersonIdentity) -> Bool {
+    let agreed = Set(verified.intersection(other.verified).map(\.scheme))
+    return verified.contains { own in
+      !agreed.contains(own.scheme) && other.verified.contains { $0.scheme == own.scheme }
+    }
+  }
+
   /// Describes the difference that prevents this record from replacing `earlier` as its next version, or returns nil if
   /// there is none.
   package func obstacle(toReplacing earlier: PersonIdentity) -> String? {
     if let difference = difference(from: earlier) { return difference.description }
-    // Either the given name or the birth order may be corrected. If both differ, treat this as a twin's record.
     let found = contradictions(with: earlier)
+    // The gender is all that tells an unidentified patient from somebody else.
+    if found.contains(.gender), isKnown, !earlier.isIdentified {
+      return "a different gender, and no other detail to compare"
+    }
+    // Either the given name or the birth order may be corrected. If both differ, treat this as a twin's record.
     return found.contains(.givenName) && found.contains(.birthOrder) ? "a different given name and birth order" : nil
   }
 }

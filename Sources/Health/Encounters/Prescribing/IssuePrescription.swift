@@ -8,6 +8,8 @@ import QuartetIdentifiers
 /// Active allergies, and other items with the same medicine, cause warnings but do not block the prescription.
 public struct IssuePrescription: EncounterOperation {
   public static let name = "issuePrescription"
+  public static let traits: OperationTraits<Self> = OperationTraits(
+    creates: [R4.MedicationRequest.type, R4.Communication.type], readsAllergies: true, lifts: nil)
   public static let itemsMax = 4
   public var encounter: ResourceID
   /// The number of an electronic prescription, or the serial number of a paper form.
@@ -123,6 +125,8 @@ public struct IssuePrescription: EncounterOperation {
     item.setStatus(.active)
     item.json.fillMember("intent", with: "order")
     item.json = try view.filing(item.json, under: encounter, at: path)
+    try view.requireNotAhead(
+      PartialDateTime(item.json["authoredOn"]?.string).earliest, by: 3_600, at: "\(path).authoredOn")
     item.json.setMember("authoredOn", to: view.time(stated: item.json["authoredOn"]))
     if item.form != form || item.group?.value != number {
       item.json.setMember("groupIdentifier", to: .identifier(form.system, number))
@@ -178,7 +182,7 @@ extension R4.MedicationRequest {
   /// The name of the field, if any, which says that the item must not be dispensed. The status `draft` does not count:
   /// such an item is issued with a warning.
   fileprivate var forbiddingMember: String? {
-    if json["doNotPerform"]?.bool == true { return "doNotPerform" }
+    if let flag = json["doNotPerform"], flag != false, flag != "false", !flag.isNull { return "doNotPerform" }
     if let status, [.onHold, .cancelled, .completed, .enteredInError, .stopped].contains(status) { return "status" }
     // R4 says that these intents authorise nobody to act.
     return ["proposal", "plan", "option"].contains(json["intent"]?.string) ? "intent" : nil

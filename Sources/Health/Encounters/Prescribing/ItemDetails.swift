@@ -1,8 +1,9 @@
+import QuartetBase
 public import QuartetJSON
 
 extension R4.MedicationRequest {
-  /// The default validity of an item without an end date: six months.
-  private static let validSeconds: Int64 = 184 * 86_400
+  /// The Electronic Prescription Service's extension for a controlled drug.
+  private static let controlledURL: String = "https://fhir.nhs.uk/StructureDefinition/Extension-DM-ControlledDrug"
   private static let dispensedURL: String = Vocabulary.extensionBase + "last-dispensed"
 
   /// When the item was last dispensed. Nil if it never was, or if an earlier release or another system recorded the
@@ -47,14 +48,30 @@ extension R4.MedicationRequest {
     return given > since
   }
 
+  /// Whether the item is marked as a controlled drug of Schedule 2, 3 or 4.
+  private var isControlled: Bool {
+    let schedule: String? = json.extension(Self.controlledURL)?.extension("schedule")?["valueCoding"]?["code"]?.string
+    return ["CD2", "CD3", "CD4"].contains(schedule?.prefix(3).uppercased())
+  }
+
+  /// Returns the end of the day that is six calendar months after `start`, or 28 days for a controlled drug.
+  private func legalEnd(from start: Instant) -> Instant? {
+    let first: CivilDate = CivilDate(daysSince1970: Int(start.milliseconds / 86_400_000))
+    let (year, month): (Int, Int) = (first.year + (first.month + 5) / 12, (first.month + 5) % 12 + 1)
+    let last: CivilDate? =
+      isControlled
+      ? CivilDate(daysSince1970: first.daysSince1970 + 28)
+      : CivilDate(year: year, month: month, day: min(first.day, CivilDate.days(inMonth: month, of: year)))
+    return last.flatMap { PartialDateTime("\($0)").latest }
+  }
+
   func validityWarning(at time: Instant, about name: String) -> EncounterWarning? {
     let period = json["dispenseRequest"]?["validityPeriod"]
     let start = PartialDateTime(period?["start"]?.string).earliest
-    let end =
-      PartialDateTime(period?["end"]?.string).latest ?? (start ?? toldIssue.latest)?.adding(seconds: Self.validSeconds)
-    if let end, end < time {
-      return EncounterWarning(
-        .notValid, "the item has expired: ask the prescriber before dispensing it", about: [name])
+    let stated: Instant? = PartialDateTime(period?["end"]?.string).latest
+    let legal: Instant? = stated == nil || isControlled ? (start ?? toldIssue.latest).flatMap(legalEnd) : nil
+    if min(stated.orLatest, legal.orLatest) < time {
+      return EncounterWarning(.notValid, "the item has expired: ask for a new prescription", about: [name])
     }
     // Warn only if the start is more than an hour away. A date without a time is read as midnight UTC, but in summer
     // that day begins an hour earlier in the UK.

@@ -1,6 +1,7 @@
 /// Cancels all items of a prescription. Fails if any of them has been dispensed, even in part.
 public struct CancelPrescription: EncounterOperation {
   public static let name = "cancelPrescription"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   /// The id of any item of the prescription.
   public var item: ResourceID
   public var reason: String
@@ -57,6 +58,7 @@ public struct CancelPrescription: EncounterOperation {
 /// The item becomes `cancelled`, or `stopped` if it was partly dispensed.
 public struct CancelItem: EncounterOperation {
   public static let name = "cancelItem"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var item: ResourceID
   public var reason: String
 
@@ -77,7 +79,7 @@ public struct CancelItem: EncounterOperation {
 }
 
 /// Records that an item was dispensed, fully or in part. Any pharmacy may make the first supply, and only that pharmacy
-/// may supply the remainder.
+/// may supply the remainder. It is refused outside the item's validity, and once earlier dispenses cover its quantity.
 ///
 /// A request from paper records a supply that has happened, so it is accepted whatever the item's state, with the warning
 /// `past-supply`. A completed item also takes one replacement for its voided full supply.
@@ -86,6 +88,8 @@ public struct CancelItem: EncounterOperation {
 /// medicine.
 public struct RecordDispense: EncounterOperation {
   public static let name = "recordDispense"
+  public static let traits: OperationTraits<Self> = OperationTraits(
+    creates: [R4.MedicationDispense.type], readsAllergies: true, lifts: nil)
   public var item: ResourceID
   /// ODS code of the pharmacy.
   public var pharmacy: String
@@ -158,7 +162,15 @@ public struct RecordDispense: EncounterOperation {
       guard case .refused(let refusal) = error, refusal.code == .invalidTransition else { throw error }
       return refusal
     }
-    return try bar(on: loaded, &view)
+    if let bar = try bar(on: loaded, &view) { return bar }
+    let advice: String = ". If it was handed over already, enter the dispense with its time"
+    if let warning = loaded.resource.validityWarning(at: view.at, about: loaded.reference) {
+      return EncounterError(.invalidTransition, warning.message + advice, about: warning.about)
+    }
+    guard try isCovered(loaded, &view) else { return nil }
+    return EncounterError(
+      .invalidTransition, "earlier dispenses cover the prescribed quantity: ask for a new prescription" + advice,
+      about: [loaded.reference])
   }
 
   /// Returns what forbids this dispense apart from the item's status: another pharmacy's part supply, or an encounter

@@ -9,6 +9,8 @@ extension RecordDispense {
   /// warnings of allergies and other medicines as a dispense.
   public struct Supply: EncounterOperation {
     public static let name: String = "recordSupply"
+    public static let traits: OperationTraits<Self> = OperationTraits(
+      creates: [R4.MedicationDispense.type], readsAllergies: true, lifts: nil)
     /// What was supplied. Its `whenHandedOver` defaults to the time of the request.
     public var supply: R4.MedicationDispense
     /// The ODS code of the pharmacy or service that supplied it.

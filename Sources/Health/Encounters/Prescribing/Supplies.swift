@@ -17,6 +17,19 @@ extension RecordDispense {
     }
   }
 
+  /// Whether the dispenses of known quantity add up to all that was prescribed, including any repeats.
+  func isCovered(_ item: Loaded<R4.MedicationRequest>, _ view: inout DecisionView) throws(DecisionStop) -> Bool {
+    let request: JSONValue? = item.resource.json["dispenseRequest"]
+    guard item.resource.isSupplied, let whole = request?["quantity"]?.amount else { return false }
+    let given: [Double] = try view.dispenses(of: item.id).compactMap {
+      $0.json["quantity"]?.amount(inUnitOf: request?["quantity"])
+    }
+    let issues: Double = 1 + Double(request?["numberOfRepeatsAllowed"]?.int64 ?? 0)
+    return !given.isEmpty && given.reduce(0, +) / (whole * issues) > 1 - Self.tolerance
+  }
+
+  private static let tolerance: Double = 1e-9
+
   /// Validates the dispensed quantity and returns the value to store.
   ///
   /// This dispense and the earlier ones are added up, where they use the prescribed unit, and compared with the
@@ -40,7 +53,7 @@ extension RecordDispense {
     }
     let areAllKnown: Bool = amounts.count == earlier.count + 1
     let share: Double = amounts.reduce(0, +) / whole
-    let tolerance: Double = 1e-9
+    let tolerance: Double = Self.tolerance
     // Warn if more was supplied than prescribed. `share` is the fraction of the prescribed quantity that the known
     // amounts add up to. If any amount is unknown, exactly 100 % is already too much, because that dispense supplied
     // something too.

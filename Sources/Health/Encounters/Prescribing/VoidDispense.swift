@@ -8,6 +8,7 @@ extension RecordDispense {
   /// dispenses of an open item are voided, the item returns to the pharmacy that it was first sent to.
   public struct Voiding: EncounterOperation {
     public static let name: String = "voidDispense"
+    public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
     public var dispense: ResourceID
     public var reason: String
 

@@ -96,9 +96,18 @@ extension CheckReader {
 }
 
 extension DecisionView {
-  /// Warns if a request for `service` was merged into an open task that belongs to another service.
-  mutating func warnUnless(_ task: Loaded<R4.Task>, isWith service: Service) {
+  /// Handles a request for `service` that joins an open task of another service. The task moves if that service's code
+  /// was evidently mistyped: nobody has claimed the task, it was its queue's first, and `service` is known to be real.
+  mutating func redirect(_ task: inout Loaded<R4.Task>, to service: Service) throws(DecisionStop) {
     guard let holder = task.resource.service, holder != service.code || home != service.nation else { return }
+    if home == service.nation, task.resource.status == .requested, task.resource.lease == nil, keyPart(holder) != nil {
+      try need([holder, service.code].map(Keys.knownQueue))
+      if try row(Keys.knownQueue(holder)) == Array(task.id.text.utf8), try row(Keys.knownQueue(service.code)) == [] {
+        _ = try advance((task, .requested)) { $0.setService(service.code) }
+        task = try require(R4.Task.self, task.id)
+        return
+      }
+    }
     warnings.append(
       EncounterWarning(
         .inAnotherQueue,

@@ -138,7 +138,7 @@ public struct Priority: Hashable, Sendable, CustomStringConvertible {
 
   private static func colours(_ nation: Nation, _ system: String, _ codes: [String]) -> [Row] {
     codes.enumerated().map { rank, code in
-      Row(nations: [nation], system: system, code: code, rank: rank, target: rank < 2 ? 480 : nil)
+      Row(nations: [nation], system: system, code: code, rank: rank, target: rank == 0 && nation == .scotland ? 420 : rank < 2 ? 480 : nil)
     }
   }
 

@@ -75,9 +75,8 @@ extension CheckReader {
   func updateTasks<Result>(
     of performed: inout Performed<Result>, priority: Priority?, _ request: Request
   ) async {
-    let steps: [TaskStep] = performed.pendingSteps.compactMap {
-      if case .update(let task) = $0 { (task, $0) } else { nil }
-    }
+    let others: [ResourceID] = await updateOwnTasks(of: &performed, priority: priority, request)
+    let steps: [TaskStep] = others.map { ($0, .update(task: $0)) }
     _ = await sync(steps, &performed, priority, hasChanged: true, warnsIfEnded: false, request)
   }
 

@@ -9,6 +9,7 @@ package import QuartetJSON
 /// two concurrent runs, the one that read the older state cannot overwrite the other.
 package struct SyncTask: EncounterOperation, StagedOperation {
   package static let name: String = "syncTask"
+  package static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   static let isReconciling: Bool = true
   /// The maximum number of tasks in a chain of handovers.
   static let handOversMax: Int = 32

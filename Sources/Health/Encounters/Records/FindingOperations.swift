@@ -4,6 +4,7 @@ package import QuartetJSON
 /// Stores a new version of an observation, condition, procedure or allergy. Its patient and encounter cannot change.
 package struct ReviseFinding: EncounterOperation {
   package static let name = "reviseFinding"
+  package static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   package let id: ResourceID
   package let json: JSONValue
   /// The resource with its references resolved to Quartet's ids. See ``SaveResources/Entry/resolved``.

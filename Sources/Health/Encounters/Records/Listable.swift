@@ -16,6 +16,7 @@ extension JSONValue {
 
   /// A normal form of the resource for comparisons. It is the same before and after ``listable(of:)``.
   package var compared: JSONValue {
+    guard !isExported else { return withoutExportMeta.compared }
     switch resourceType {
     case R4.Task.type, R4.Patient.type: return listable(of: nil)
     case R4.Slot.type:

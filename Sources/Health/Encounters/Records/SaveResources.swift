@@ -6,6 +6,7 @@ package import QuartetJSON
 /// operations.
 package struct SaveResources: EncounterOperation {
   package static let name = "saveResources"
+  package static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   /// The resource types of findings. Quartet enforces no status life cycle for them, so they can be stored as sent.
   package static let findingTypes: [String] = ["Observation", "Condition", "Procedure", R4.AllergyIntolerance.type]
   package static let types: [String] = [R4.Patient.type, R4.Encounter.type] + findingTypes
@@ -94,8 +95,7 @@ package struct SaveResources: EncounterOperation {
     }
   }
 
-  /// Creates the resources, and returns their ids in the order of the entries. See ``OmittedEntries`` for findings of
-  /// archived calls.
+  /// Creates the resources, and returns their ids in the order of the entries.
   package func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     guard !isKnownRepeat else { throw .refused(.requestRecordGone) }
     let types = entries.map { $0.json.resourceType ?? "" }
@@ -110,20 +110,15 @@ package struct SaveResources: EncounterOperation {
       targets[Self.link(toEntry: place)] = names[place].reference
       if let placeholder = entry.placeholder { targets[placeholder] = names[place].reference }
     }
-    var bodies: [JSONValue] = entries.map { $0.resolved.replacingReferences(targets) }
-    let omitted: OmittedEntries = try omittedEntries(bodies, names, &view)
-    let new: [Int] = entries.indices.filter { entries[$0].existing == nil && !omitted.contains(names[$0].reference) }
-    for place in new { bodies[place] = omitted.detaching(bodies[place], named: names[place].reference, &view) }
+    let bodies: [JSONValue] = entries.map { $0.resolved.replacingReferences(targets) }
+    let new: [Int] = entries.indices.filter { entries[$0].existing == nil }
+    try requireNoneArchived(new, bodies, names, &view)
     var patients = Set(names.filter { $0.type == R4.Patient.type }.map(\.id))
     // Create the resources in dependency order: the patient, then encounters, then findings.
     for type in Self.types {
       for place in new where types[place] == type {
         patients.insert(try create(bodies[place], names[place].id, mayOpen: place == opening, &view))
       }
-    }
-    for (body, name) in zip(bodies, names) where omitted.contains(name.reference) {
-      patients.insert(try view.namedPatient(in: body))
-      try view.requirePatient(ofOmitted: body)
     }
     guard patients.count == 1 else { throw .refused(Self.severalPatients) }
     for place in new {
@@ -140,20 +135,18 @@ package struct SaveResources: EncounterOperation {
     return Written(names)
   }
 
-  private func omittedEntries(_ bodies: [JSONValue], _ names: [VersionedID], _ view: inout DecisionView)
-    throws(DecisionStop) -> OmittedEntries
+  private func requireNoneArchived(
+    _ new: [Int], _ bodies: [JSONValue], _ names: [VersionedID], _ view: inout DecisionView
+  )
+    throws(DecisionStop)
   {
-    let new: [Int] = entries.indices.filter { entries[$0].existing == nil }
-    var omitted: OmittedEntries = OmittedEntries()
     for place in new where ArchivableResources.types.contains(names[place].type) {
       guard try view.stub(ofCallOf: bodies[place], besides: new.map { names[$0].id }) != nil else { continue }
       if !ArchivableResources.includes(bodies[place], isImported: false), try !matchesArchived(entries[place], &view) {
         continue
       }
-      omitted.add(new: names[place].reference, bodies[place])
+      throw .refused(.archived(bodies[place].encounterReferred.map { ["\(R4.Encounter.type)/\($0)"] } ?? []))
     }
-    try omitted.report(ofEntries: entries.count, calls: bodies.compactMap(\.encounterReferred), &view)
-    return omitted
   }
 
   /// Returns true if the entry is a conditional create whose identifier the caller gave to a resource that is archived.
@@ -210,7 +203,7 @@ package struct SaveResources: EncounterOperation {
   private func create(_ body: JSONValue, _ id: ResourceID, mayOpen: Bool, _ view: inout DecisionView)
     throws(DecisionStop) -> ResourceID
   {
-    if let patient = R4.Patient(json: body) {
+    if let patient = R4.Patient(json: view.withPossibleDates(body, about: ["\(R4.Patient.type)/\(id)"])) {
       try view.requireValidNumbers(patient)
       return try view.create(patient, id: id).id
     }

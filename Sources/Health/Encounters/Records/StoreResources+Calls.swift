@@ -2,29 +2,39 @@ import QuartetBase
 import QuartetJSON
 
 extension StoreResources {
-  /// Warns of each resource that names one patient, but a call of another. The import stores it, because either
-  /// reference may be the right one.
-  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? {
+  /// Refuses a new version that names one patient, but a call of another. It would be withdrawn with that call.
+  func requireOwnCalls(_ view: DecisionView) throws(DecisionStop) {
+    for staged in view.staged where !staged.isHidden {
+      guard let call = misfiled["\(staged.type)/\(staged.id)"] else { continue }
+      let text: String = "the resource names one patient, but a call of another: correct the reference that is wrong"
+      throw .refused(
+        EncounterError(.anothersRecord, text, about: ["\(staged.type)/\(staged.id)", "\(R4.Encounter.type)/\(call)"]))
+    }
+  }
+
+  func prepared<Store>(_ reader: CheckReader<Store>) async -> StoreResources {
     let parts: [StoredJSON] = resources.compactMap { json in
       guard let type = json.resourceType, let id = ResourceID(json["id"]?.string ?? "", at: nation),
         json.encounterReferred != nil, PatientReference(in: json)?.record != nil
       else { return nil }
       return StoredJSON(type: type, id: id, nation: nation, json: json)
     }
-    guard !parts.isEmpty else { return nil }
+    guard !parts.isEmpty else { return self }
     let found = await reader.read(.callOfOtherPatient, about: parts.prefix(1).map(\.reference)) {
-      try await warnings(ofMisfiled: parts, in: $0, $1)
+      try await misfiled(among: parts, in: $0, $1)
     }
-    return found.value
+    var prepared: StoreResources = self
+    prepared.misfiled = found.value ?? [:]
+    return prepared
   }
 
-  private func warnings<Store>(ofMisfiled parts: [StoredJSON], in store: EncounterStore<Store>, _ clock: Deadline)
-    async throws -> [EncounterWarning]
+  private func misfiled<Store>(among parts: [StoredJSON], in store: EncounterStore<Store>, _ clock: Deadline)
+    async throws -> [String: ResourceID]
   {
     let calls: [ResourceID: JSONValue] = try await store.bodies(
       R4.Encounter.type, parts.compactMap(\.json.encounterReferred), near: nation, clock)
     var records: RecordReader<Store> = RecordReader(store) { clock.rest }
-    var warnings: [EncounterWarning] = []
+    var found: [String: ResourceID] = [:]
     for part in parts {
       // The full comparison follows merges and links, and so is made only if the two references differ.
       guard let id = part.json.encounterReferred, let patient = calls[id].flatMap({ R4.Encounter(json: $0) })?.patient,
@@ -32,17 +42,13 @@ extension StoreResources {
         let owner = try await records.owner(of: part),
         try await owner != records.person(patient, near: id.home ?? nation)
       else { continue }
-      let text: String =
-        "the resource names one patient, but a call of another. It would be withdrawn with that call: correct the "
-        + "reference that is wrong, and import the resource again with --replace"
-      warnings.append(EncounterWarning(.contradiction, text, about: [part.reference, "\(R4.Encounter.type)/\(id)"]))
+      found[part.reference] = id
     }
-    return warnings
+    return found
   }
 }
 
 extension Check {
   static let callOfOtherPatient: Check = Check(
-    subject: "resources in another patient's call", advice: "compare each resource's patient with its call's",
-    ownCodes: [.contradiction])
+    subject: "resources in another patient's call", advice: "compare each resource's patient with its call's")
 }

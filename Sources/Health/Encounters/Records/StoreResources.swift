@@ -7,6 +7,7 @@ import QuartetBase
 /// skipped. A patient record is never replaced by another person's, even if `replaces` is set.
 public struct StoreResources: EncounterOperation {
   public static let name = "storeResources"
+  public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var nation: Nation
   /// The resources to store. Each must have a `resourceType` and an `id`.
   public var resources: [JSONValue]
@@ -24,6 +25,14 @@ public struct StoreResources: EncounterOperation {
   var sender: ResourceSender?
   /// Set if the import is made in a sender's name.
   package var senderImport: SenderImport?
+  /// Whether the resources come from a sender's FHIR request, and not from a file.
+  var isLive: Bool = false
+  /// The resources, as `Type/id`, that name one patient but a call of another, each with that call.
+  var misfiled: [String: ResourceID] = [:]
+
+  private enum CodingKeys: CodingKey {
+    case nation, resources, replaces, links, additions, dispensed, sender, senderImport
+  }
 
   /// What to do about a resource that exceeds the size of a value. Base64 makes 750 KiB into just under 1 MiB.
   package static let adviceOnSize: String =
@@ -73,8 +82,10 @@ public struct StoreResources: EncounterOperation {
           })
     }
     if replaces { try prefetchRequestRecords(&view, of: items) }
-    if let senderImport { return Written(try senderImport.store(items, of: self, &view)) }
-    return Written(try store(items, &view))
+    let written: [VersionedID] =
+      if let senderImport { try senderImport.store(items, of: self, &view) } else { try store(items, &view) }
+    try requireOwnCalls(view)
+    return Written(written)
   }
 
   func store(_ items: [Item], _ view: inout DecisionView) throws(DecisionStop) -> [VersionedID] {
@@ -227,7 +238,11 @@ public struct StoreResources: EncounterOperation {
   private func store(
     _ view: inout DecisionView, _ type: String, _ id: ResourceID, _ sent: JSONValue, of service: JSONValue?
   ) throws(DecisionStop) -> VersionedID {
+    if sender != nil { try view.requirePossibleTime(of: sent) }
     var json = sent.listable(of: service)
+    if R4.Patient(json: json)?.hasImpossibleDates(at: view.now) == true {
+      json = view.withPossibleDates(json, besidesThoseOf: try view.stored(type, id)?.body, about: ["\(type)/\(id)"])
+    }
     // Remove a merge link from the patient to itself. It arises when two of the source's records map to one record
     // here.
     if var patient = R4.Patient(json: json), patient.replaces(id) {
@@ -247,25 +262,19 @@ public struct StoreResources: EncounterOperation {
       return VersionedID(type: type, id: id, version: 1)
     }
     if let known = R4.Slot(json: before.body)?.service { json = sent.listable(of: known) }
-    if replaces, let old = before.body.lastUpdated, let new = json.lastUpdated, new < old {
-      view.warnings.append(
-        EncounterWarning(
-          .olderVersion, "this version was skipped: the stored version has a later meta.lastUpdated",
-          about: ["\(type)/\(id)"]))
-      return VersionedID(type: type, id: id, version: before.head.version)
-    }
+    let unchanged = VersionedID(type: type, id: id, version: before.head.version)
+    if json.isExported, json.withoutExportMeta == StoredContent(before.body).json.withoutExportMeta { return unchanged }
+    if replaces, try view.isOlder(json, than: before, unchanged.reference) { return unchanged }
     if let patient = R4.Patient(json: json), let earlier = R4.Patient(json: before.body) {
       json = view.next(patient, after: earlier, id).json
     }
-    guard let next = try nextItem(json, after: before.body, id, &view) else {
-      return VersionedID(type: type, id: id, version: before.head.version)
-    }
+    guard let next = try nextItem(json, after: before.body, id, &view) else { return unchanged }
     json = next
     // Either version may be the repaired form of the other: the new one when an export is imported, and the stored one
     // when an invalid resource is sent twice.
     if before.bytes == json.serialized() || StoredContent(before.body).json == StoredContent(json).json {
       relist(&view, type, id, before.body)
-      return VersionedID(type: type, id: id, version: before.head.version)
+      return unchanged
     }
     try R4.Encounter(json: before.body)?.requireNotArchived()
     // Check that replacing the stored version is allowed, unless it is byte for byte what was sent. In that case an
@@ -286,6 +295,12 @@ public struct StoreResources: EncounterOperation {
                 + (sender == nil ? "" : ": add --replace to update it"))
               + adviceOnStopping(before.body, by: json),
             about: ["\(type)/\(id)"]))
+      }
+      // A live sender's messages are new by their nature, but nothing shows how old a file is.
+      if !isLive, before.body.lastUpdated != nil, json.lastUpdated == nil {
+        if json.hasSameContent(as: before.body) { return unchanged }
+        let text: String = "the stored version has a time and this copy has none: give it 'meta.lastUpdated'"
+        throw .refused(EncounterError(.duplicate, text, about: [unchanged.reference]))
       }
     }
     view.stage(Staged(type: type, id: id, before: before, body: json, isHidden: isHidden, isImported: true))

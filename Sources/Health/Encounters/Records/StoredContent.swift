@@ -44,7 +44,7 @@ package struct StoredContent {
     if let owner, PatientReference(in: json)?.record == nil, let path = json.restore(patient: owner) {
       changes.removeAll { $0 == .markedAbsent(path: path) }
     }
-    if patient?.isDeceased == true, R4.Patient(json: json)?.isDeceased == false {
+    if patient?.isDeceased == true, json["deceasedBoolean"] != false, R4.Patient(json: json)?.isDeceased == false {
       keepDeath(at: patient?.json["deceasedDateTime"]?.string ?? "")
     }
     append(changes.map(EncounterWarning.init))
@@ -126,10 +126,7 @@ extension EncounterWarning {
     case .moved(path: "Patient.birthDate"):
       self.init(.replaced, "the date of birth was not understood, and is kept only as text: write it as 12/4/1961")
     case .moved(let path):
-      self.init(
-        .replaced,
-        "'\(path)' is not valid FHIR R4, so it was moved to the extension 'invalid-part', which no list or check "
-          + "reads: correct it")
+      self = .moved(path, because: "is not valid FHIR R4")
     case .markedAbsent(let path):
       self.init(.incomplete, "FHIR R4 requires '\(path)', so it is stored as unknown: add it")
     }

@@ -5,6 +5,7 @@ import QuartetJSON
 struct AdoptResources: EncounterOperation {
   /// It is recorded as an import that stores only mappings, which older releases understand.
   static let name: String = StoreResources.name
+  static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
 
   struct Resource: Sendable {
     let type: String

@@ -194,14 +194,11 @@ extension JSONValue {
 
   /// Returns the resource with the `meta.lastUpdated` of `sent`, and without a version number.
   ///
-  /// A sender's time is kept so that an older copy that arrives late cannot overwrite a newer one. A time in the future
-  /// is dropped, because it would block all updates until then.
-  package func withSendersTime(from sent: JSONValue, now: Instant) -> JSONValue {
-    let updated: JSONValue? = sent["meta"]?["lastUpdated"]
-    let isPast: Bool = updated?.instant.map { $0.seconds(since: now) < Request.aheadMax } == true
+  /// A sender's time is kept so that an older copy that arrives late cannot overwrite a newer one.
+  package func withSendersTime(from sent: JSONValue) -> JSONValue {
     var meta: JSONValue = self["meta"] ?? [:]
     meta.setMember("versionId", to: nil)
-    meta.setMember("lastUpdated", to: isPast ? updated : Optional.none)
+    meta.setMember("lastUpdated", to: sent.lastUpdated == nil ? Optional.none : sent["meta"]?["lastUpdated"])
     var resource: JSONValue = self
     resource.setMember("meta", to: meta == [:] ? Optional.none : meta)
     return resource
@@ -219,16 +216,5 @@ extension JSONValue {
       return content.withSortedMembers
     }
     return contents[0] == contents[1]
-  }
-}
-
-extension EncounterWarning {
-  /// Warns that ``JSONValue/withSendersTime(from:now:)`` drops the resource's time.
-  package static func ofFutureTime(in sent: JSONValue, now: Instant, named name: String) -> [EncounterWarning] {
-    guard let time = sent.lastUpdated, time.seconds(since: now) >= Request.aheadMax else { return [] }
-    let text: String =
-      "'meta.lastUpdated' is in the future and was dropped, so a late message can overwrite this version: "
-      + "check your clock and time zone"
-    return [EncounterWarning(.replaced, text, about: [name])]
   }
 }

@@ -7,6 +7,13 @@ package struct ReceiveResources: EncounterOperation {
   /// This operation is recorded under the name of `StoreResources`, the import operation, so that older releases also
   /// treat its resources as imported from another system.
   package static let name: String = StoreResources.name
+  package static let traits: OperationTraits<Self> = OperationTraits(
+    creates: [], readsAllergies: false,
+    lifts: { operation in
+      operation.entries.filter { $0.action == .replace }.compactMap { entry in
+        R4.Patient(json: entry.json).map { .replacing(entry.record, with: $0) }
+      }
+    })
   static let amendingAdvice: String =
     "GET the stored resource, edit it, and PUT it under its Quartet id in a separate request"
 
@@ -51,54 +58,43 @@ package struct ReceiveResources: EncounterOperation {
     home = nation
   }
 
-  /// Stores the resources, and returns their ids and versions in the order of the entries. See ``OmittedEntries`` for
-  /// entries of archived calls.
+  /// Stores the resources, and returns their ids and versions in the order of the entries.
   package func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     guard !entries.isEmpty else { throw .refused(.requestRecordGone) }
     try needRows(&view)
-    let omitted: OmittedEntries = try omittedEntries(&view)
-    var rest: ReceiveResources = self
-    rest.entries = []
-    for var entry in entries where !omitted.contains(entry.reference) {
-      if entry.action != .keep { entry.json = omitted.detaching(entry.json, named: entry.reference, &view) }
-      rest.entries.append(entry)
-    }
-    var names: [VersionedID] = try rest.store(&view)
-    for (place, entry) in entries.enumerated() where omitted.contains(entry.reference) {
-      if entry.type == R4.Encounter.type { try view.requireSamePatient(entry, as: view.storedBody(of: entry)) }
-      try view.requirePatient(ofOmitted: entry.json)
-      names.insert(VersionedID(type: entry.type, id: entry.record, version: 1), at: place)
-    }
-    view.warnings += warnings.filter { !$0.about.contains(where: omitted.contains) }
+    try requireNoneArchived(&view)
+    let names: [VersionedID] = try store(&view)
+    view.warnings += warnings
     view.note(encounter: nil, patient: patients.first)
     return Written(names)
   }
 
-  private func omittedEntries(_ view: inout DecisionView) throws(DecisionStop) -> OmittedEntries {
+  private func requireNoneArchived(_ view: inout DecisionView) throws(DecisionStop) {
     let new: [ResourceID] = entries.filter { $0.action == .create }.map(\.record)
-    var omitted: OmittedEntries = OmittedEntries()
+    var archived: Set<String> = []
     for entry in entries {
+      let call: [String] = entry.json.encounterReferred.map { ["\(R4.Encounter.type)/\($0)"] } ?? []
       if new.contains(entry.record) {
         guard ArchivableResources.includes(entry.json, isImported: true),
           try view.stub(ofCallOf: entry.json, besides: new) != nil
         else { continue }
-        omitted.add(new: entry.reference, entry.json)
+        archived.formUnion(call)
       } else if try view.hasLeft(entry.type, entry.record) {
-        omitted.add(archived: entry.reference)
+        archived.formUnion(call + [entry.reference])
       } else if entry.isPut, entry.type == R4.Encounter.type,
         R4.Encounter(json: try view.storedBody(of: entry))?.archiveFile != nil
       {
-        omitted.add(archived: entry.reference)
+        archived.insert(entry.reference)
       }
     }
-    try omitted.report(ofEntries: entries.count, calls: entries.compactMap(\.json.encounterReferred), &view)
-    return omitted
+    guard archived.isEmpty else { throw .refused(.archived(archived.sorted())) }
   }
 
   private func store(_ view: inout DecisionView) throws(DecisionStop) -> [VersionedID] {
     try linkNames(&view)
     var storing: StoreResources = StoreResources(at: view.home, [], replaces: true)
     storing.sender = sender
+    storing.isLive = true
     var items: [StoreResources.Item] = []
     var names: [VersionedID] = []
     for entry in entries {

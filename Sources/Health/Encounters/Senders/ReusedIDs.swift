@@ -7,7 +7,8 @@ extension DecisionView {
   /// How long after a task's request a corrected start may lie.
   private static let lateStartSeconds: Int64 = 600
 
-  /// Refuses a version of an open call that began well after help was requested, and warns of any other new start.
+  /// Refuses a version of a call that began well after help was requested, or well after the stored call and for another
+  /// complaint. Warns of any other new start.
   mutating func requireSameCall(_ staged: Staged) throws(DecisionStop) {
     guard let new = R4.Encounter(json: staged.body), let old = staged.before.flatMap({ R4.Encounter(json: $0.body) }),
       new.json["period"]?["start"] != old.json["period"]?["start"],
@@ -31,6 +32,11 @@ extension DecisionView {
         "the stored call \(cause) before this version's start, so this seems to be "
         + "another call: use a new id for a new call, or resend the stored start"
       return .refused(EncounterError(.anothersRecord, text, about: ["\(R4.Encounter.type)/\(id)"]))
+    }
+    if old.status != .planned, after.seconds(since: before) > Self.lateStartSeconds, !old.json.complaint.isEmpty,
+      !new.json.complaint.isEmpty, old.json.complaint != new.json.complaint
+    {
+      throw refusal("has another complaint, and began well")
     }
     if keepsEnd, let end = old.end, after > end { throw refusal("ended") }
     for requested in try requestTimes(ofOpenTasksIn: id) {

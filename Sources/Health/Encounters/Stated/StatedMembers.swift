@@ -114,15 +114,6 @@ extension DecisionView {
     }
   }
 
-  /// Returns the caller-supplied time of an event if it is within the 24 hours before the request, allowing for clock
-  /// skew. Otherwise returns the request's time. Lists are sorted by these times, so implausible ones are not accepted.
-  func time(stated: JSONValue?) -> JSONValue {
-    let time = PartialDateTime(stated?.string)
-    guard let stated, let earliest = time.earliest, let latest = time.latest else { return .instant(at) }
-    let isPlausible = latest >= at.adding(seconds: -86_400) && earliest <= at.adding(seconds: Self.clockSlackSeconds)
-    return isPlausible ? stated : .instant(at)
-  }
-
   /// Returns the encounter Reference to store in a resource. Refuses a caller-supplied Reference to a different
   /// encounter.
   func encounter(stated: JSONValue?, is id: ResourceID, _ encounter: R4.Encounter, at path: String)

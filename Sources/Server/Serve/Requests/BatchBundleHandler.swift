@@ -82,7 +82,7 @@ struct BatchBundleHandler: Sendable {
       let presentation = try ResponseFormat(request)
       let own = RequestContext(
         request: request, pass: call.pass, base: call.base, cluster: call.cluster, timeout: call.timeout,
-        oversight: call.oversight)
+        oversight: call.oversight, batchID: call.request.headers["x-request-id"])
       var response: HTTPResponse
       if let scheduler = call.scheduler, case let urgency = RequestPriority(request, below: path), urgency.isRead {
         let lane = ReadQueueID(of: request, urgency, by: call.pass?.caller.principal)

@@ -6,7 +6,7 @@ import QuartetJSON
 
 /// The sender's own ids and identifiers under which a PUT of one batch has failed.
 ///
-/// Whatever the reason for the failure, such an id may still lead to an earlier resource, perhaps another patient's. So
+/// Whatever the reason for the failure, an id that was used before may still lead to an earlier resource, perhaps another patient's. So
 /// no later entry of the batch may name it.
 struct FailedPuts: Sendable {
   static let refusal: Problem = Problem(
@@ -27,9 +27,16 @@ struct FailedPuts: Sendable {
     if code != EncounterError.Code.anothersRecord.name, await repeatsStoredContent(request, resource) { return }
 
     let ids: [String] = request.ownPath.dropFirst().prefix(1) + [resource["id"]?.string].compactMap(\.self)
-    names.formUnion(ids.compactMap { name(in: "\(type)/\($0)") })
-    names.formUnion([request.query].compactMap { $0.flatMap { name(in: "\(type)?\($0)") } })
-    names.formUnion(call.sender.names(ofIdentifiersIn: resource))
+    var failed: [SourceID] = ids.compactMap { name(in: "\(type)/\($0)") } + call.sender.names(ofIdentifiersIn: resource)
+    failed += [request.query].compactMap { $0.flatMap { name(in: "\(type)?\($0)") } }
+    // An id that was never used leads to no wrong resource. What is about a patient can also be found in other ways.
+    if type != R4.Patient.type, PatientReference(in: resource) == nil,
+      let found = try? await call.cluster.lookUp(
+        failed, of: call.sender, needsAllNations: true, timeout: call.timeout / 2)
+    {
+      failed = zip(failed, found).filter { !$1.matches.isEmpty }.map(\.0)
+    }
+    names.formUnion(failed)
   }
 
   /// Whether `request` names one of the ids in its path, its query, its condition or its body.

@@ -6,6 +6,19 @@ import QuartetJSON
 import QuartetRights
 
 extension RequestContext {
+  private static let requestIDLengthMin: Int = 16
+
+  /// Refuses an id that is too short to be unique. Two unidentified callers would otherwise get one encounter.
+  var refusalOfRequestID: EncounterError? {
+    guard let text = batchID ?? request.headers["x-request-id"], (1..<Self.requestIDLengthMin).contains(text.count)
+    else {
+      return nil
+    }
+    return EncounterError(
+      .invalid,
+      "'X-Request-ID' must have at least \(Self.requestIDLengthMin) characters: send a new UUID for each request")
+  }
+
   /// Returns the write's idempotency key from `X-Request-ID`, or nil if the caller gives none.
   ///
   /// A value that is not a UUID might not be unique: it could come from a counter that restarts. So that a different

@@ -92,7 +92,10 @@ extension FHIRWriter {
     let stored: [VersionedID] = saved.names.indices.filter { !saved.omitted.contains($0) }.map { saved.names[$0] }
     for (place, name) in saved.names.enumerated() {
       if saved.omitted.contains(place) {
-        let problem: Problem = Problem(EncounterError(.archived, "this entry was \(EncounterWarning.omissionText)"))
+        let text: String =
+          "this entry was not stored, because the call is archived. If the content is new or changed, have the call "
+          + "recalled with 'quartet archive recall', and send it again with a new request id"
+        let problem: Problem = Problem(EncounterError(.archived, text))
         entries.append(["response": ["status": .string("\(problem.status)"), "outcome": problem.operationOutcome]])
         continue
       }
@@ -154,7 +157,8 @@ extension FHIRWriter {
     var performed: Performed<Written>?
     /// The existing resource that the first entry matched. It may come from a stale read of an unreachable nation.
     var found: StoredVersion?
-    /// The indexes of the entries that were not stored, because their call is archived. Their `names` may not exist.
+    /// The entries that release 0.8.0 left out of a transaction that is now repeated, because their call is archived.
+    /// Their `names` may not exist.
     var omitted: [Int] = []
 
     init(_ performed: Performed<Written>, isNew: [Bool]) {
@@ -259,7 +263,7 @@ extension FHIRWriter {
     }
     var saving: SaveResources = SaveResources(at: nation, entries)
     saving.isKnownRepeat = true
-    let performed = try await store.perform(saving, as: request)
+    let performed = try await perform(saving, as: request)
     return SaveResult(performed, isNew: submissions.map { _ in true })
   }
 
@@ -285,7 +289,7 @@ extension FHIRWriter {
       request.at = start
       request.isFromPaper = true
     }
-    return try await store.perform(saving, as: request)
+    return try await perform(saving, as: request)
   }
 
   /// Chooses the nation in which to store the entries. The first of these that gives a nation decides: a `home` tag on

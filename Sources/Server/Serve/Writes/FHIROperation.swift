@@ -64,6 +64,10 @@ struct FHIROperation: Sendable {
   let summary: String
   let inputs: [OperationParameter]
   let outputs: [OperationParameter]
+  /// See ``OperationTraits/creates``.
+  let creates: [String]
+  /// The example's values by parameter, where they are not those of ``OperationExamples``.
+  let example: JSONValue
   private let perform: @Sendable (OperationRequest) async throws -> HTTPResponse
 
   private static let paperTime = OperationParameter(
@@ -76,19 +80,20 @@ struct FHIROperation: Sendable {
     return warning
   }()
 
-  /// Defines an operation with its own `run` closure, for example one that needs several transactions.
-  init<Output: OperationOutput>(
-    _ name: String, on type: String, takesID: Bool = true, _ summary: String, _ inputs: [OperationParameter],
-    run: @escaping @Sendable (OperationRequest) async throws -> Performed<Output>
-  ) {
-    self.name = name
+  /// Defines an operation whose `run` closure resolves the references itself.
+  init<Work: EncounterOperation>(
+    _: Work.Type, on type: String, takesID: Bool = true, _ summary: String, _ inputs: [OperationParameter],
+    example: JSONValue, run: @escaping @Sendable (OperationRequest) async throws -> Performed<Work.Result>
+  ) where Work.Result: OperationOutput {
+    name = Work.name
+    creates = Work.traits.creates
+    self.example = example
     self.type = type
     self.takesID = takesID
     self.summary = summary
     self.inputs = inputs + [Self.paperTime]
-    let readsAllergies: Bool = [IssuePrescription.name, RecordDispense.name, RecordDispense.Supply.name].contains(name)
     let outputs: [OperationParameter] =
-      Output.outputs + [Self.warning] + (readsAllergies ? [SafetySummaryEndpoint.allergyStatus] : [])
+      Work.Result.outputs + [Self.warning] + (Work.traits.readsAllergies ? [SafetySummaryEndpoint.allergyStatus] : [])
     self.outputs = outputs
     perform = { order in
       let performed = try await run(order)
@@ -102,10 +107,10 @@ struct FHIROperation: Sendable {
   }
 
   init<Work: EncounterOperation>(
-    on type: String, takesID: Bool = true, _ summary: String, _ inputs: [OperationParameter],
+    on type: String, takesID: Bool = true, _ summary: String, _ inputs: [OperationParameter], example: JSONValue = [:],
     make: @escaping @Sendable (OperationRequest) async throws -> Work
   ) where Work.Result: OperationOutput {
-    self.init(Work.name, on: type, takesID: takesID, summary, inputs) { order in
+    self.init(Work.self, on: type, takesID: takesID, summary, inputs, example: example) { order in
       let sent: Work = try await make(order)
       let own: OwnReferences = try await OwnReferences(
         in: order.given.allResources, for: order.writer.call, isForOperation: true)

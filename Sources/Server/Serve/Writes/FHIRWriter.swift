@@ -49,7 +49,7 @@ struct FHIRWriter: Sendable {
         guard Problem(error).status == .unprocessableContent else { throw error }
         revision.resolved = try own.resolving(json)
       }
-      var performed: Performed<VersionedID> = try await store.perform(revision, as: request)
+      var performed: Performed<VersionedID> = try await perform(revision, as: request)
       performed.warnings += own.warnings(about: [revision.resolved])
       return performed
     }
@@ -121,35 +121,47 @@ struct FHIRWriter: Sendable {
     }
   }
 
-  /// Replaces a patient's record. The change is validated against the version that the caller names, which is
-  /// immutable, rather than against the current one.
+  /// Replaces a patient's record.
   func amend(_ id: ResourceID, to given: JSONValue) async throws -> Performed<VersionedID> {
     let request: Request = try versioned(by: given)
     var json: JSONValue = try RequestContext.validated(given)
     if let stated = ResourceID(json["id"]?.string ?? ""), stated.text != id.text {
       json.setMember("id", to: .string(try await call.storedID(R4.Patient.type, stated).text))
     }
-    guard let patient = R4.Patient(json: json), json["id"].map({ $0.string == id.text }) ?? true else {
-      throw Problem.badRequest("the patient's id must be the one in the path")
-    }
+    guard let patient = R4.Patient(json: json) else { throw Problem.badRequest("the resource must be a Patient") }
     guard
       let before = try await store.version(request.expectedVersion ?? 0, R4.Patient.type, id, timeout: call.timeout)?
         .json
     else { throw Problem.wrongVersion("the resource has no such version: read it again") }
-    func active(_ patient: JSONValue) -> JSONValue { patient["active"] ?? true }
-    guard json["link"] == before["link"], active(json) == active(before) else {
-      throw Problem.invalid("Patient", "'link' and 'active' cannot be written: use $mergePatients")
-    }
-    if let obstacle = PersonIdentity(patient: json).obstacle(toReplacing: PersonIdentity(patient: before)) {
-      throw Problem(.conflict, "anothers-record", "the new details may describe another person: \(obstacle)")
-    }
-    if let earlier = R4.Patient(json: before), patient.mayLiftRestriction(of: earlier) {
-      try await call.authoriseLiftingRestriction(from: .patient(id, near: .england))
-    }
     let own: OwnReferences = try await OwnReferences(in: [json], besidesThoseOf: before, for: call)
     let resolved: R4.Patient = R4.Patient(json: try own.resolving(json)) ?? patient
     return try await perform(
       AmendPatient(id, to: resolved), sentAs: AmendPatient(id, to: patient), with: [resolved.json], own, as: request)
+  }
+
+  /// Runs an operation, once the caller may make each change that could lift a restriction. Every write passes here.
+  func perform<Work: EncounterOperation>(_ work: Work, as request: Request) async throws -> Performed<Work.Result> {
+    for change in Work.traits.lifts?(work) ?? [] {
+      switch change {
+      case .moving(let subject, let patient, let reason):
+        try await call.authoriseLiftingRestriction(from: subject, to: .patient(patient, near: .england), reason: reason)
+      case .replacing(let id, let patient) where try await !mayLiftRestriction(patient, of: id, request): break
+      case .replacing(let id, _), .renumbering(let id):
+        try await call.authoriseLiftingRestriction(from: .patient(id, near: .england))
+      }
+    }
+    return try await store.perform(work, as: request)
+  }
+
+  /// Compares with the version that the request expects, if it names one, so that a retry gets the same answer.
+  private func mayLiftRestriction(_ patient: R4.Patient, of id: ResourceID, _ request: Request) async throws -> Bool {
+    let earlier: StoredVersion? =
+      if let version = request.expectedVersion {
+        try await store.version(version, R4.Patient.type, id, timeout: call.timeout)
+      } else {
+        try await store.newest(R4.Patient.type, id, timeout: call.timeout)
+      }
+    return earlier.flatMap { R4.Patient(json: $0.json) }.map(patient.mayLiftRestriction) ?? false
   }
 
   /// Runs an operation in whose `resources` the caller's own ids are resolved, and indexes their identifiers.
@@ -170,7 +182,7 @@ struct FHIRWriter: Sendable {
         warnings.append(.identifiersNotIndexed)
       }
     }
-    var performed: Performed<Work.Result> = try await store.perform(work, as: request)
+    var performed: Performed<Work.Result> = try await perform(work, as: request)
     if !performed.isRepeat { performed.warnings += warnings }
     return performed
   }
@@ -196,7 +208,7 @@ struct FHIRWriter: Sendable {
     }
     var amendment = AmendEncounter(id)
     amendment.reasons = json["reasonCode"]?.array
-    let performed = try await store.perform(amendment, as: request)
+    let performed = try await perform(amendment, as: request)
     return await answer(.ok, performed.result.encounter, of: performed)
   }
 
@@ -223,9 +235,9 @@ struct FHIRWriter: Sendable {
     let request = try await expecting(R4.Encounter.type, marking.encounter).request
     let text = "The encounter is marked as entered in error. Its history is kept."
     do {
-      let performed = try await store.perform(marking, as: request)
+      let performed = try await perform(marking, as: request)
       return HTTPResponse.fhir(.ok, .success(text, warnings: performed.warnings)).noting(performed)
-    } catch  where error.code == .invalidTransition {
+    } catch let error as EncounterError where error.code == .invalidTransition {
       guard try await store.newest(R4.Encounter.type, id, timeout: call.timeout).isHidden else { throw error }
       return .fhir(.ok, .success(text, warnings: await store.withdrawParts(of: marking.encounter, as: request)))
     }

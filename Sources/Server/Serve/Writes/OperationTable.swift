@@ -36,6 +36,12 @@ extension FHIROperation {
         .service("service"), .reference("patient", to: "Patient").optional,
         OperationParameter("newPatient", "Patient").optional,
         OperationParameter("encounter", "Encounter"), firstStatus,
+      ],
+      example: [
+        "newPatient": ["resourceType": "Patient", "gender": "female"],
+        "encounter": [
+          "resourceType": "Encounter", "class": OperationExamples.emergency, "reasonCode": [["text": "chest pain"]],
+        ],
       ]
     ) {
       let subject: OpenEncounter.Subject =
@@ -51,6 +57,10 @@ extension FHIROperation {
       [
         .service("service"), OperationParameter("details", "Patient").optional,
         OperationParameter("encounter", "Encounter"),
+      ],
+      example: [
+        "details": OperationExamples.patient,
+        "encounter": ["resourceType": "Encounter", "class": OperationExamples.emergency],
       ]
     ) {
       let details =
@@ -68,6 +78,13 @@ extension FHIROperation {
           "The Flag must be active, with the code S (safe) or U (unsafe) from \(SceneSafety.system). "
             + "Describe the danger in the code's text."
         ).optional,
+      ],
+      example: [
+        "complaint": "now short of breath",
+        "scene": [
+          "resourceType": "Flag", "status": "active", "subject": ["display": "the scene"],
+          "code": ["coding": [["system": .string(SceneSafety.system), "code": "U"]], "text": "a loose dog"],
+        ],
       ]
     ) {
       let scene = try $0.given.all("scene") {
@@ -86,7 +103,8 @@ extension FHIROperation {
         reason, OperationParameter("outcome", "Coding").optional, OperationParameter("start", "instant").optional,
         OperationParameter("end", "instant").optional,
         OperationParameter("clinician", "string", "The clinician's name.").optional,
-      ]
+      ],
+      example: ["reason": "the wrong name was chosen", "clinician": "the duty doctor"]
     ) {
       try AmendEncounter.Correction(
         $0.id, reason: $0.given.reason, outcome: $0.given.has("outcome") ? $0.given.coding("outcome") : nil,
@@ -111,8 +129,10 @@ extension FHIROperation {
         $0.id, $0.given.coding("disposition"), priority: $0.given.priority(in: $0.id.home),
         advice: $0.given.optionalResource("plan"))
     },
-    FHIROperation(on: "Encounter", "Moves an encounter to another status.", [.choice("step", MoveEncounter.Step.self)])
-    {
+    FHIROperation(
+      on: "Encounter", "Moves an encounter to another status.", [.choice("step", MoveEncounter.Step.self)],
+      example: ["step": "attend"]
+    ) {
       try MoveEncounter($0.id, $0.given.choice("step"))
     },
     FHIROperation(on: "Encounter", "Transfers an encounter to another service.", [.service("service"), reason]) {
@@ -123,7 +143,8 @@ extension FHIROperation {
       [
         OperationParameter("outcome", "Coding"), OperationParameter("sendTo", "string", "An ODS code.").times(0, 16),
         OperationParameter("suppressed", "string", "Why no message is sent.").optional,
-      ]
+      ],
+      example: ["outcome": OperationExamples.disposition, "sendTo": "A83008"]
     ) {
       let message: CloseEncounter.Message =
         try $0.given.has("sendTo", ratherThan: "suppressed")
@@ -157,13 +178,8 @@ extension FHIROperation {
       "Links a call to a patient. A reason is required if the call already has an identified patient, or has ended.",
       [.reference("patient", to: "Patient"), reason.optional]
     ) {
-      order -> LinkPatient in
-      let (patient, reason) = (
-        try await order.reference("patient", to: "Patient"), try order.given.optionalText("reason")
-      )
-      try await order.writer.call.authoriseLiftingRestriction(
-        from: .encounter(order.id, near: .england), to: .patient(patient, near: .england), reason: reason)
-      return try LinkPatient(encounter: order.id, patient: patient, reason: reason)
+      try await LinkPatient(
+        encounter: $0.id, patient: $0.reference("patient", to: "Patient"), reason: $0.given.optionalText("reason"))
     },
     FHIROperation(
       on: "Encounter",
@@ -176,36 +192,33 @@ extension FHIROperation {
 
   private static let patients: [FHIROperation] = [
     FHIROperation(
-      on: "Patient", takesID: false, "Registers a patient.", [nation, OperationParameter("patient", "Patient")]
+      on: "Patient", takesID: false, "Registers a patient.", [nation, OperationParameter("patient", "Patient")],
+      example: ["patient": OperationExamples.patient]
     ) {
       try RegisterPatient(at: $0.given.nation, $0.given.resource("patient"))
     },
     FHIROperation(
-      AmendPatient.name, on: "Patient", "Replaces a patient's details, as PUT does.",
-      [OperationParameter("patient", "Patient")]
+      AmendPatient.self, on: "Patient", "Replaces a patient's details, as PUT does.",
+      [OperationParameter("patient", "Patient")],
+      example: [
+        "patient": .object((OperationExamples.patient.members ?? []) + [JSONMember("meta", ["versionId": "1"])])
+      ]
     ) {
       try await $0.writer.amend($0.id, to: $0.given.one("patient") { $0 })
     },
     FHIROperation(
       on: "Patient", "Corrects a patient's NHS, CHI or H&C number.",
-      [OperationParameter("number", "string", "SYSTEM|NUMBER"), OperationParameter("isVerified", "boolean")]
+      [OperationParameter("number", "string", "SYSTEM|NUMBER"), OperationParameter("isVerified", "boolean")],
+      example: ["number": .string("\(PatientNumber.Scheme.nhs.system)|9990000026"), "isVerified": true]
     ) {
-      order -> CorrectNumber in
-      let correction = try CorrectNumber(
-        of: order.id, to: order.given.one("number") { $0.string.flatMap(PatientNumber.init(searchValue:)) },
-        isVerified: order.given.one("isVerified", \.bool))
-      try await order.writer.call.authoriseLiftingRestriction(from: .patient(order.id, near: .england))
-      return correction
+      try CorrectNumber(
+        of: $0.id, to: $0.given.one("number") { $0.string.flatMap(PatientNumber.init(searchValue:)) },
+        isVerified: $0.given.one("isVerified", \.bool))
     },
     FHIROperation(
-      MergePatients.name, on: "Patient", "Merges this record into another of the same person.",
-      [.reference("survivor", to: "Patient")]
+      on: "Patient", "Merges this record into another of the same person.", [.reference("survivor", to: "Patient")]
     ) {
-      order in
-      let survivor = try await order.reference("survivor", to: "Patient")
-      try await order.writer.call.authoriseLiftingRestriction(
-        from: .patient(order.id, near: .england), to: .patient(survivor, near: .england))
-      return try await order.writer.store.merge(MergePatients(order.id, into: survivor), as: order.writer.request)
+      try await MergePatients($0.id, into: $0.reference("survivor", to: "Patient"))
     },
   ]
 
@@ -237,7 +250,8 @@ extension FHIROperation {
             + "It is stored unencrypted, so put no patient data in it."
         ).optional,
         OperationParameter("clockStart", "instant").optional,
-      ]
+      ],
+      example: ["location": R4.Location("by the bandstand").json]
     ) {
       let service = try $0.given.service("service")
       var request = try RequestAmbulance(
@@ -256,26 +270,35 @@ extension FHIROperation {
     },
     FHIROperation(
       on: "Task", "Allocates a unit to a task. To allocate the lead unit, claim the task first and pass its `lease`.",
-      [unit, .choice("part", AllocateUnit.Part.self).optional, lease.optional]
+      [unit, .choice("part", AllocateUnit.Part.self).optional, lease.optional],
+      example: ["lease": 1]
     ) {
       try AllocateUnit($0.given.unit, to: $0.id, as: $0.given.choice("part", or: .lead), lease: $0.given.optionalLease)
     },
     FHIROperation(
       on: "Task", "Updates a unit's status. With `at`, it also records a status that the unit missed.",
-      [unit, .choice("status", UnitStatus.self)]
+      [unit, .choice("status", UnitStatus.self)],
+      example: ["status": "mobile"]
     ) {
       try UpdateUnitStatus($0.given.unit, on: $0.id, $0.given.choice("status"))
     },
-    FHIROperation(on: "Task", "Makes a task more urgent.", [priority, reason]) {
+    FHIROperation(
+      on: "Task", "Makes a task more urgent.", [priority, reason],
+      example: ["priority": "C1"]
+    ) {
       try UpgradePriority(of: $0.id, to: $0.given.priority(in: $0.id.home), reason: $0.given.reason)
     },
-    FHIROperation(on: "Task", "Makes a task less urgent.", [priority, reason]) {
+    FHIROperation(
+      on: "Task", "Makes an ambulance task or a callback less urgent.", [priority, reason],
+      example: ["priority": "C3"]
+    ) {
       try DowngradePriority(of: $0.id, to: $0.given.priority(in: $0.id.home), reason: $0.given.reason)
     },
     FHIROperation(
       on: "Task",
-      "Removes a unit from a task, by default the lead unit. If no unit remains, the task returns to the queue.",
-      [reason, unit.optional, lease.optional]
+      "Removes a unit from a task. Give the `unit`, or the `lease` under which the lead unit was sent. "
+        + "If no unit remains, the task returns to the queue.",
+      [reason, unit.optional, lease.optional], example: ["unit": "england/RX6/A1"]
     ) {
       try RejectTask(
         $0.id, reason: $0.given.reason, unit: $0.given.has("unit") ? $0.given.unit : nil, lease: $0.given.optionalLease)
@@ -283,10 +306,11 @@ extension FHIROperation {
     FHIROperation(on: "Task", "Cancels a task and frees its units.", [reason]) {
       try StandDown($0.id, reason: $0.given.reason)
     },
-    FHIROperation("mutualAid", on: "Task", "Hands a task to another ambulance service.", [.service("service"), reason])
-    {
-      try await $0.writer.store.mutualAid(
-        MutualAid($0.id, to: $0.given.service("service"), reason: $0.given.reason), as: $0.writer.request)
+    FHIROperation(
+      on: "Task", "Hands a task to another ambulance service.", [.service("service"), reason],
+      example: ["service": "wales/RT4"]
+    ) {
+      try MutualAid($0.id, to: $0.given.service("service"), reason: $0.given.reason)
     },
   ]
 
@@ -300,7 +324,8 @@ extension FHIROperation {
           "What is to be done instead of a telephone call, such as home visit. "
             + "Only requests with the same label are merged. Every list shows it, so put no patient data in it."
         ).optional,
-      ]
+      ],
+      example: ["priority": "callback-1h"]
     ) {
       let provider = try $0.given.service("provider")
       var request = try RequestCallback(
@@ -313,15 +338,18 @@ extension FHIROperation {
       claim.seconds = try $0.given.seconds ?? claim.seconds
       return claim
     },
-    FHIROperation(on: "Task", "Completes a callback, and records its outcome.", [lease, OperationParameter("outcome")])
-    {
+    FHIROperation(
+      on: "Task", "Completes a callback, and records its outcome.", [lease, OperationParameter("outcome")],
+      example: ["outcome": "advice was given"]
+    ) {
       try CompleteCallback($0.id, lease: $0.given.lease, outcome: $0.given.text("outcome"))
     },
     FHIROperation(on: "Task", "Returns a callback to the queue for another attempt.", [lease, due, reason]) {
       try PutBackCallback($0.id, lease: $0.given.lease, due: $0.given.due, reason: $0.given.reason)
     },
     FHIROperation(
-      on: "Task", "Moves a callback to another service of the same nation.", [.service("provider"), reason]
+      on: "Task", "Moves a callback to another service of the same nation.", [.service("provider"), reason],
+      example: ["provider": "england/Y02"]
     ) {
       try MoveCallback($0.id, to: $0.given.service("provider"), reason: $0.given.reason)
     },
@@ -335,6 +363,10 @@ extension FHIROperation {
         nation, .reference("schedule", to: "Schedule").optional, OperationParameter("newSchedule", "Schedule").optional,
         OperationParameter("times", "Period", "One slot's times. Both `start` and `end` must be FHIR instants.").times(
           1, 128),
+      ],
+      example: [
+        "newSchedule": R4.Schedule(dosService: "2000099999", "Walk-in centre").json,
+        "times": ["start": "2099-01-10T09:30:00Z", "end": "2099-01-10T09:45:00Z"],
       ]
     ) {
       let plan: PublishSlots.Plan =
@@ -354,7 +386,8 @@ extension FHIROperation {
       [
         .reference("encounter", to: "Encounter").optional, .reference("patient", to: "Patient").optional,
         OperationParameter("appointment", "Appointment").optional, despiteDeath,
-      ]
+      ],
+      example: ["encounter": ["reference": "Encounter/ID"]]
     ) {
       var booking = try await BookAppointment(
         $0.id, for: $0.optionalReference("encounter", to: "Encounter"),
@@ -364,11 +397,10 @@ extension FHIROperation {
       return booking
     },
     FHIROperation(
-      RebookAppointment.name, on: "Appointment", "Moves a booking to another slot.",
+      on: "Appointment", "Moves a booking to another slot.",
       [.reference("slot", to: "Slot"), reason]
     ) {
-      try await $0.writer.store.rebook(
-        RebookAppointment($0.id, to: $0.reference("slot", to: "Slot"), reason: $0.given.reason), as: $0.writer.request)
+      try await RebookAppointment($0.id, to: $0.reference("slot", to: "Slot"), reason: $0.given.reason)
     },
     FHIROperation(on: "Appointment", "Cancels a booking and frees its slot.", [reason]) {
       try CancelAppointment($0.id, reason: $0.given.reason)
@@ -389,6 +421,12 @@ extension FHIROperation {
         OperationParameter("number"), .choice("form", PrescriptionForm.self),
         OperationParameter("items", "MedicationRequest").times(1, 4),
         OperationParameter("pharmacy", "string", "An ODS code.").optional, despiteDeath,
+      ],
+      example: [
+        "number": .text(try? PrescriptionNumber(first: 1, organisation: "A83008", last: 7).text) ?? "",
+        "form": "electronic", "pharmacy": "FH542",
+        "items": R4.MedicationRequest(Coding(system: "https://dmd.nhs.uk", code: "322236009"), dosage: "one a day")
+          .json,
       ]
     ) {
       var issue = try IssuePrescription(
@@ -420,6 +458,10 @@ extension FHIROperation {
         OperationParameter("supply", "MedicationDispense"),
         OperationParameter("pharmacy", "string", "The ODS code of the pharmacy or service that supplied it."),
         .reference("encounter", to: "Encounter").optional, .reference("patient", to: "Patient").optional,
+      ],
+      example: [
+        "supply": R4.MedicationDispense(of: Coding(system: "https://dmd.nhs.uk", code: "322236009")).json,
+        "encounter": ["reference": "Encounter/ID"],
       ]
     ) {
       try await RecordDispense.Supply(

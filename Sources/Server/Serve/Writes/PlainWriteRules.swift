@@ -23,17 +23,17 @@ enum PlainWriteRules {
     let isOpen: Bool = isOpen(resource)
     switch type {
     case R4.Task.type where isOpen:
-      return advice("an open task", RequestAmbulance.name, RequestCallback.name)
+      return advice("an open task", creating: type)
         + "; any other kind of task can be stored once it has ended"
     case R4.ServiceRequest.type where isOpen && isForAmbulance(resource):
-      return advice("an ambulance request", RequestAmbulance.name)
-    case R4.MedicationRequest.type where isOpen: return advice("a live prescription", IssuePrescription.name)
-    case R4.MedicationDispense.type: return advice("a dispense", RecordDispense.name, RecordDispense.Supply.name)
-    case R4.Slot.type: return advice("a slot", PublishSlots.name)
+      return advice("an ambulance request", creating: type)
+    case R4.MedicationRequest.type where isOpen: return advice("a live prescription", creating: type)
+    case R4.MedicationDispense.type: return advice("a dispense", creating: type)
+    case R4.Slot.type: return advice("a slot", creating: type)
     case R4.Appointment.type where isOpen || resource["slot"] != nil && resource["status"] != "cancelled":
-      return advice("a booking", BookAppointment.name)
+      return advice("a booking", creating: type)
     case R4.Communication.type where isOpen && R4.Communication(json: resource)?.channel != nil:
-      return advice("a message for the outbox", CloseEncounter.name, IssuePrescription.name)
+      return advice("a message for the outbox", creating: type)
     default: return unwritableTypes.contains(type) ? "the type \(type) can only be read" : nil
     }
   }
@@ -62,8 +62,8 @@ enum PlainWriteRules {
     }
   }
 
-  private static func advice(_ what: String, _ operations: String...) -> String {
-    let routes: [String] = FHIROperation.all.filter { operations.contains($0.name) }.map(\.route)
+  private static func advice(_ what: String, creating type: String) -> String {
+    let routes: [String] = FHIROperation.all.filter { $0.creates.contains(type) }.map(\.route)
     return "\(what) must be created with the operation \(routes.joined(separator: " or "))"
   }
 }

@@ -42,7 +42,7 @@ extension FHIRWriter {
   private func repeated(_ writes: [PlainWrite]) async throws -> SaveResult? {
     guard let nation = try await nationOfEarlierAttempt() else { return nil }
     let operation: ReceiveResources = ReceiveResources(writes.map(\.arguments), from: call.sender, at: nation)
-    return try await saved(repeated: store.perform(operation, as: request))
+    return try await saved(repeated: perform(operation, as: request))
   }
 
   private func saved(repeated performed: Performed<Written>) async throws -> SaveResult {
@@ -77,11 +77,6 @@ extension FHIRWriter {
       for (place, entry) in operation.entries.enumerated() {
         // A new id is free even if its patient's national number leads to somebody else's record.
         if entry.action != .create, writes[place].id == nil { try writes[place].allowExisting(entry.record) }
-        if writes[place].isPut {
-          operation.warnings += EncounterWarning.ofFutureTime(
-            in: writes[place].resource, now: request.at, named: entry.reference)
-        }
-        if entry.action == .replace { try await permitReplacing(entry) }
         if writes[place].hasInvalidNumberInCondition {
           let text: String =
             "the patient number in the create condition is invalid, "
@@ -94,7 +89,7 @@ extension FHIRWriter {
         among: operation.entries, timeout: call.timeout / 8)
       var request: Request = request
       request.isDivisible = true
-      let performed: Performed<Written> = try await store.perform(operation, as: request)
+      let performed: Performed<Written> = try await perform(operation, as: request)
       guard !performed.isRepeat else { return try await saved(repeated: performed) }
       try await logChange(of: operation.patients.dropFirst(), in: performed.nation)
       return SaveResult(performed, isNew: operation.entries.map { $0.action == .create })
@@ -214,17 +209,9 @@ extension FHIRWriter {
         throw .noVersion(of: write.id)
       }
     } else if write.isPut, write.ifMatch == nil {
-      entry.resource = entry.resource.withSendersTime(from: write.resource, now: request.at)
+      entry.resource = entry.resource.withSendersTime(from: write.resource)
     }
     return entry
-  }
-
-  private func permitReplacing(_ entry: ReceiveResources.Entry) async throws {
-    guard let patient = R4.Patient(json: entry.json),
-      let earlier = R4.Patient(json: try await store.newest(entry.type, entry.record, timeout: call.timeout).json),
-      patient.mayLiftRestriction(of: earlier)
-    else { return }
-    try await call.authoriseLiftingRestriction(from: .patient(entry.record, near: .england))
   }
 
   private func logChange(of patients: ArraySlice<ResourceID>, in nation: Nation) async throws {

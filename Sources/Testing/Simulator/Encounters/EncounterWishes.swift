@@ -199,7 +199,7 @@ package final class EncounterWishes {
     case 4: return wish(LinkPatient(one, to: encounter, reason: "another patient"))
     case 5: return wish(AmendEncounter(encounter, location: R4.Location("house \(random.below(3))"), note: "rang again"))
     case 1: return one == other ? nil : merge(one, into: other)
-    case 2: return wish(AmendPatient(one, to: patient()))
+    case 2: return wish(amending(one, to: patient()))
     default: return wish(RegisterPatient(at: Nation.allCases[random.below(4)], patient())) { $0.patients.add($1.id) }
     }
   }
@@ -226,7 +226,16 @@ package final class EncounterWishes {
     } else {
       record.json.setMember("meta", to: ["security": [["code": "R"]]])
     }
-    return wish(AmendPatient(id, to: record)) { pools, _ in pools.alerts.acknowledged(alert, of: id) }
+    return wish(amending(id, to: record)) { pools, _ in pools.alerts.acknowledged(alert, of: id) }
+  }
+
+  /// A simulated desk reads nothing, so it guesses the version. Most records are still at their first.
+  private func amending(_ id: ResourceID, to record: R4.Patient) -> AmendPatient {
+    var amendment = AmendPatient(id, to: record)
+    var meta: JSONValue = record.json["meta"] ?? [:]
+    meta.setMember("versionId", to: wishes.count % 4 == 0 ? "2" : "1")
+    amendment.patient.json.setMember("meta", to: meta)
+    return amendment
   }
 
   private func care() -> Int? {
@@ -405,7 +414,7 @@ package final class EncounterWishes {
     case 0, 1:
       guard let task = any(pools.tasks) else { return nil }
       return random.oneIn(2)
-        ? wish(StandDown(task, reason: "recovered")) : wish(RejectTask(task, reason: "broke down"))
+        ? wish(StandDown(task, reason: "recovered")) : wish(RejectTask(task, reason: "broke down", unit: nil, lease: 1 + UInt64(random.below(2))))
     case 2, 3:
       return wish(
         CloseEncounter(

@@ -35,12 +35,12 @@ struct SilentMistakeTests {
       try await cluster.enter(statement, through: entrance)?.contains { $0.contains("name the medicine") } == true)
   }
 
-  @Test("The import warns of a resource in another patient's call, and of no other")
+  @Test("The import refuses a resource in another patient's call, and no other")
   func otherPatientsCall() async throws {
-    for (id, patient, codes) in [("a", cluster.patient!, []), ("b", cluster.stranger!, ["contradiction"])] {
+    for (id, patient, codes) in [("a", cluster.patient!, []), ("b", cluster.stranger!, ["anothers-record"])] {
       let finding = Sample.observation(of: "Patient/\(patient)", in: "Encounter/\(cluster.call!)").with(
         "id", .string(id))
-      #expect(try await load(finding).warned.flatMap(\.issues).map(\.code) == codes)
+      #expect(try await load(finding).refusals.flatMap(\.issues).map(\.code) == codes)
     }
   }
 
@@ -74,7 +74,7 @@ struct SilentMistakeTests {
   func repeatedExport() async throws {
     _ = try await cluster.enter(Sample.observation(of: "17"), through: .put)
     let (folder, other) = (try TemporaryDirectory(), Shelf())
-    let file = try folder.file("all.ndjson", await cluster.shelf.exported().joined(separator: "\n"))
+    let file = try folder.file("all.ndjson", await cluster.shelf.export().joined(separator: "\n"))
     for _ in 1...2 { #expect(try await other.take(file).refusals == []) }
   }
 

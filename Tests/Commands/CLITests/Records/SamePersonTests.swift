@@ -48,15 +48,13 @@ import Testing
     #expect((identity(one).doubt(thatItIs: identity(other)) == nil) == isSame)
   }
 
-  @Test("Operations warn of a shared number, and of a merge of two people")
+  @Test("Operations warn of a shared number, and refuse a merge of two people")
   func operations() async throws {
     try await surgery.take([Made.patient("boy", "Ivo", 1), Made.patient("girl", "Isaura", 2, Made.home(.wales))])
     let registered = try await shift.json("patient", "register", "--nation", "wales", "--number", Made.number(1).digits)
     #expect(warnings(registered) == ["shared-number"])
     #expect(try await surgery.findings() == ["note 18"])
-    // One warning is about the details, and the other about the two verified numbers.
-    #expect(
-      try await warnings(shift.json("patient", "merge", "gp/boy", "gp/girl")) == ["contradiction", "contradiction"])
+    #expect(try await shift.failure("patient", "merge", "gp/boy", "gp/girl").code == "anothers-record")
   }
 
   @Test(
@@ -88,15 +86,13 @@ import Testing
   func deceased(survivor: Nation) async throws {
     try await surgery.take([
       Made.patient("dead", "Ivo", 1, ["deceasedDateTime": "2025-03-01"]),
-      Made.patient("stays", "Ivo", 2, Made.home(survivor)),
+      Made.patient("stays", "Ivo", 2, isVerified: false, Made.home(survivor)),
     ])
     #expect(try await shift.text("patient", "find", Made.number(1).digits).contains("deceased"))
     let opened = try await shift.json("encounter", "open", "--service", "scotland/X26", "--patient", "gp/dead")
     #expect(warnings(opened) == ["deceased"])
     #expect(
-      try await warnings(shift.json("patient", "merge", "gp/dead", "gp/stays")).sorted() == [
-        "alert-changed", "contradiction",
-      ])
+      try await warnings(shift.json("patient", "merge", "gp/dead", "gp/stays")) == ["alert-changed"])
     for call in [
       try #require(opened["encounter"]).id(), try await shift.call(at: "england/X26", "--patient", "gp/stays"),
     ] {

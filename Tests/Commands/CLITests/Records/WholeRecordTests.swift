@@ -18,7 +18,7 @@ import Testing
     let names = (0..<20).map { "p\($0)" }
     let files = names.enumerated().flatMap { place, name in
       [
-        Made.patient(name, "Isaura", place, Made.home(Nation.allCases[place / 2 % 4])),
+        Made.patient(name, "Isaura", place, isVerified: place == 0, Made.home(Nation.allCases[place / 2 % 4])),
         Made.allergy("a\(place)", of: Made.to(name)), Made.encounter("e\(place)", of: Made.to(name)),
       ]
     }

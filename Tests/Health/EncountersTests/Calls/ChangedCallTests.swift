@@ -152,7 +152,7 @@ final class ChangedCallTests {
     }
     try await expectListed(after: StandDown(successor, reason: "better"))
     try await expectListed(after: CancelCallback(callback, reason: "better"))
-    try await expectListed(after: BookAppointment(ward.slot(.scotland), for: call))
+    try await expectListed(after: BookAppointment(ward.slot(.scotland, after: now.hours(24)), for: call))
     let issuing: IssuePrescription = IssuePrescription(for: call, number: "ab 123", .paper, [Ward.item], to: "FA001")
     let item: ResourceID = try await expectListed(after: issuing).resources[0].id
     try await ward.end(call)
@@ -161,7 +161,7 @@ final class ChangedCallTests {
     try await expectListed(after: ward.finding(of: patient, in: call))
     try await expectListed(after: document("letter", of: patient, in: call))
     let record: R4.Patient = try await ward.store.read(R4.Patient.self, patient).resource
-    try await expectListed(after: AmendPatient(patient, to: record.with(["gender": "female"])))
+    try await expectListed(after: ward.amending(patient, to: record.with(["gender": "female"])))
   }
 
   @Test("A call is listed once, although its changes lie in several batches and after the period")
@@ -228,7 +228,7 @@ final class ChangedCallTests {
     try await archive.run()
     #expect(try await list(Ward.service111, since: start) == [])
     #expect(try await warnings(since: start).contains(.archived))
-    try await ward.run(AmendPatient(patient, to: R4.Patient(unknown: nil).with(["gender": "female"])))
+    try await ward.run(ward.amending(patient, to: R4.Patient(unknown: nil).with(["gender": "female"])))
     #expect(try await pages(Ward.service111, since: start)[0].warnings.flatMap(\.about) == [])
 
     try await ward.run(RecordAllergy(Ward.allergy, of: patient, in: call))

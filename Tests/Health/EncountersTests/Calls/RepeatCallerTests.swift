@@ -263,7 +263,7 @@ struct RepeatCallerTests {
   func merged() async throws {
     let ward = Ward()
     func register(_ nation: Nation, _ digits: String) async throws -> ResourceID {
-      try await ward.run(RegisterPatient(at: nation, R4.Patient(number(digits), isVerified: true))).id
+      try await ward.run(RegisterPatient(at: nation, R4.Patient(number(digits), isVerified: nation == .england))).id
     }
     let first = try await register(.wales, "9434765919")
     let second = try await register(.wales, "9434765870")
@@ -307,7 +307,7 @@ struct RepeatCallerTests {
     #expect(try await earlier().isEmpty)
     _ = try await ward.store.merge(MergePatients(scottish, into: survivor), as: ward.request())
     #expect(try await earlier() == [call])
-    try await ward.run(AmendPatient(survivor, to: known))
+    try await ward.run(ward.amending(survivor, to: known))
     #expect(try await earlier() == [call])
     #expect(try await ward.store.encounters(of: survivor).map(\.encounter) == [call])
     #expect(try await ward.store.check().faults.isEmpty)

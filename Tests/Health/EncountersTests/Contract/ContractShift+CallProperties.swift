@@ -147,21 +147,15 @@ extension ContractShift {
     try require(.place, .belowTriage, isTrue: triage.map { $0.priority.rank <= Priority.clinicianCallbackRank } == true)
   }
 
-  /// Checks that a new job warned exactly if it replaces one that was stood down after a longer wait.
-  func checkLostWait(of job: Job) throws {
+  /// Gives a new job the wait of the last one for its need, if that did not reach the patient. `observeRanks` checks it.
+  func keepWait(for job: Job) {
     let earlier = sequence(first: job.call, next: \.earlier).flatMap(record.jobs).filter {
       !$0.isOpen && $0.need == job.need
     }
-    let last = earlier.max { $0.ending!.at < $1.ending!.at }
-    // The contract spares a call's first ten minutes the read.
-    let isChecked = job.call.earlier != nil || at.seconds(since: job.call.start) > 600
-    let lost = [last].compactMap(\.self).filter {
-      let isJustReopened = $0.call !== job.call && at.seconds(since: $0.ending!.at) <= 600
-      return isChecked && ($0.hasEndedInVain || isJustReopened) && at.seconds(since: $0.start) > 60
-    }
-    let told = named(by: .clockStartsNow).filter { $0.hasPrefix("Task/") }
-    try require(
-      .place, told == Set(lost.map { "Task/\($0.id)" }), "'clock-starts-now' names \(told), not \(lost.map(\.id))")
+    guard !isFromPaper, let last = earlier.max(by: { $0.ending!.at < $1.ending!.at }), last.hasEndedInVain,
+      !last.isOnScene, last.call === job.call || at.seconds(since: last.ending!.at) <= 12 * 3_600
+    else { return }
+    job.start = min(job.start, last.start)
   }
 
   /// Checks that a job warned if its service has never kept one, and so may be a typing mistake.

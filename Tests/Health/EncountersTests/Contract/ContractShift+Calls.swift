@@ -80,7 +80,7 @@ extension ContractShift {
       let id = try pick(record.people).record
       let stored = try await store.read(R4.Patient.self, id, timeout: Self.patience).resource
       let amended = stored.with(["telecom": [["system": "phone", "value": .string("01632 96\(nextSerial())")]]])
-      try await perform(AmendPatient(id, to: amended), as: .callHandling)
+      try await perform(desks.ward.amending(id, to: amended), as: .callHandling)
     case .correctNumber:
       let id = try await perform(RegisterPatient(at: .england, R4.Patient(unknown: nil)), as: .callHandling).id
       try await perform(CorrectNumber(of: id, to: number("9990000018"), isVerified: false), as: .callHandling)

@@ -103,6 +103,11 @@ extension ContractShift {
     let after = try await store.read(R4.Task.self, sent.task, timeout: Self.patience).resource
     let isStored = after.missedStatuses.contains { ($0.callsign, $0.status, $0.at) == (sent.unit.callsign, status, at) }
     try require(.lateFacts, isStored, "the task lacks the status")
+    if status == .onScene, sent.task == job.id, job.isOpen, let cleared = job.cleared, cleared.unit == sent.unit {
+      job.end(at: cleared.at, isServed: true)
+      if job.service.nation == job.call.nation { job.call.isAttendedSinceTriage = true }
+      return try require(.lateFacts, after.status == .completed, "a missed arrival has left the task waiting")
+    }
     let call = try await store.read(R4.Encounter.self, job.call.id, includingHidden: true).resource
     let isUnchanged =
       (after.status, after.unitStatus, after.lead, call.status)

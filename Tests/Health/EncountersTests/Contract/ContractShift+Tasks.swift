@@ -16,7 +16,7 @@ extension ContractShift {
       let job = try pickJob(ambulances.filter(\.isWaiting))
       let vehicle = unit("A\(nextSerial())", of: job.service)
       try await perform(AllocateUnit(vehicle, to: job.id, lease: lease(of: job)), as: .dispatch)
-      (job.unit, job.lease) = (vehicle, nil)
+      (job.unit, job.lease, job.cleared) = (vehicle, nil, nil)
       job.sent.append((vehicle, job.id, at))
     case .unitStatus: try await report(pick([.onScene, .clear]), on: pickJob(ambulances.filter { !$0.isWaiting }))
     case .upgrade:
@@ -31,7 +31,7 @@ extension ContractShift {
     case .reject:
       let job = try pickJob(ambulances)
       if job.isWaiting { _ = try await lease(of: job) }
-      try await perform(RejectTask(job.id, reason: "diverted"), as: .dispatch)
+      try await perform(RejectTask(job.id, reason: "diverted", unit: job.unit, lease: job.lease?.lease), as: .dispatch)
       (job.unit, job.lease, job.isOnScene, job.isUnitOnScene) = (nil, nil, false, false)
     case .standDown:
       let job = try pickJob(ambulances)
@@ -81,12 +81,27 @@ extension ContractShift {
     guard arranged.wasMerged else {
       return try add(Job(arranged.task!, .dispatch, of: call, at: service, since: at), for: need)
     }
-    for job in record.jobs(of: call) where job.isOpen && job.need == need { job.start = min(job.start, at) }
+    for job in record.jobs(of: call) where job.isOpen && job.need == need {
+      job.start = min(job.start, at)
+      try await followMove(of: job, to: service)
+    }
+  }
+
+  /// Checks that a job which a second request names another service for has either moved, or is said to be elsewhere.
+  private func followMove(of job: Job, to service: Service) async throws {
+    guard job.service != service, job.service.nation == job.call.nation else { return }
+    let hasMoved =
+      try await store.read(R4.Task.self, job.id, timeout: Self.patience).resource.service != job.service.code
+    try require(.inSight, .inAnotherQueue, isTrue: !hasMoved)
+    guard hasMoved else { return }
+    let isMistyped = job.claims.isEmpty && !record.provenServices.contains(job.service)
+    try require(.inSight, isMistyped && record.provenServices.contains(service), "\(job.id) has left \(job.service)")
+    job.service = service
   }
 
   private func add(_ job: Job, for need: String) throws {
     job.need = need
-    try checkLostWait(of: job)
+    keepWait(for: job)
     try checkServiceIsKnown(of: job)
     record.jobs.append(job)
   }
@@ -100,7 +115,7 @@ extension ContractShift {
     let same = record.jobs(of: call).first { $0.isOpen && $0.need == need }
     let arranged = try await perform(asking, as: .callHandling)
     try require(.place, (arranged.wasMerged ? arranged.task : nil) == same?.id, "'\(need)' was merged wrongly")
-    guard same == nil else { return }
+    if let same { return try await followMove(of: same, to: provider) }
     let job = Job(arranged.task!, .callback, of: call, at: provider, since: at)
     job.label = label
     try add(job, for: need)
@@ -125,7 +140,9 @@ extension ContractShift {
     let isRepeated = status == .onScene && job.isUnitOnScene
     try await perform(UpdateUnitStatus(job.unit!, on: job.id, status), as: .dispatch)
     guard !isRepeated else { return }
-    if status == .clear { job.end(at: at, isServed: true) }
+    try require(.place, .notReached, isTrue: status == .clear && !job.isOnScene)
+    if status == .clear, job.isOnScene { job.end(at: at, isServed: true) }
+    if status == .clear, job.isOpen { (job.cleared, job.unit) = ((job.unit!, at), nil) }
     if status == .onScene { (job.isOnScene, job.isUnitOnScene) = (true, true) }
     if status == .onScene, job.service.nation == job.call.nation { job.call.isAttendedSinceTriage = true }
   }

@@ -64,6 +64,8 @@ struct ShiftRecord {
     /// Whether any unit has reached the patient, and whether the present one has.
     var isOnScene = false
     var isUnitOnScene = false
+    /// The unit whose `clear` has returned the job to the queue, until another is sent.
+    var cleared: (unit: QuartetEncounters.Unit, at: Instant)?
     var isDowngraded = false
     /// The rank and the due time that readers were last shown.
     var rank: Int = .max

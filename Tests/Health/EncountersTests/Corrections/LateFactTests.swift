@@ -117,9 +117,9 @@ struct LateFactTests {
     await #expect(throws: EncounterError.self) {
       try await fromPaper(UpdateUnitStatus(unit("A2"), on: task, .onScene), at: Ward.morning.minutes(10))
     }
-    #expect(try await fromPaper(arrival, at: Ward.morning.hours(-24)).codes == [.contradiction])
+    #expect(try await fromPaper(arrival, at: Ward.morning.hours(-2)).codes == [.contradiction])
     #expect(try await fromPaper(arrival, at: Ward.morning.minutes(10)).codes == [])
-    let expected = R4.Task.MissedStatus(callsign: "A1", status: .onScene, at: Ward.morning.minutes(10))
+    let expected = R4.Task.MissedStatus(callsign: "A1", status: .onScene, at: Ward.morning.minutes(10), service: "RX6")
     #expect(try await ward.task(task).missedStatuses == [expected])
     #expect(try await ward.store.busyUnits(of: Ward.ambulance).map(\.since) == [Ward.morning.minutes(30)])
   }
@@ -128,7 +128,7 @@ struct LateFactTests {
   func secondAttendance(status: UnitStatus) async throws {
     let task = try await ward.openIncident().task
     try await ward.dispatch(unit("A1"), to: task)
-    try await ward.run(RejectTask(task, reason: "diverted"), at: Ward.morning.minutes(10))
+    try await ward.run(RejectTask(task, reason: "diverted", unit: nil, lease: 1), at: Ward.morning.minutes(10))
     try await ward.dispatch(unit("A1"), to: task, at: Ward.morning.minutes(30))
     try await ward.run(UpdateUnitStatus(unit("A1"), on: task, .mobile), at: Ward.morning.minutes(31))
     let before = try await ward.store.busyUnits(of: Ward.ambulance)
@@ -144,7 +144,7 @@ struct LateFactTests {
     let task = try await ward.openIncident().task
     let other = service(.england, "X26")
     try await ward.dispatch(unit("A1"), to: task)
-    try await ward.run(RejectTask(task, reason: "diverted"), at: Ward.morning.minutes(10))
+    try await ward.run(RejectTask(task, reason: "diverted", unit: nil, lease: 1), at: Ward.morning.minutes(10))
     _ = try await ward.store.mutualAid(MutualAid(task, to: other, reason: "nearer"), as: ward.request())
     await #expect(throws: EncounterError.self) {
       try await fromPaper(UpdateUnitStatus(unit("A1", of: other), on: task, .onScene), at: Ward.morning.minutes(5))
@@ -155,7 +155,7 @@ struct LateFactTests {
     let departure = UpdateUnitStatus(unit("A1"), on: task, .mobile)
     #expect(try await ward.refusal(of: departure, at: Ward.morning.minutes(5)).path == "unit")
     _ = try await fromPaper(departure, at: Ward.morning.minutes(5))
-    let expected = R4.Task.MissedStatus(callsign: "A1", status: .mobile, at: Ward.morning.minutes(5))
+    let expected = R4.Task.MissedStatus(callsign: "A1", status: .mobile, at: Ward.morning.minutes(5), service: "RX6")
     #expect(try await ward.task(task).missedStatuses == [expected])
   }
 

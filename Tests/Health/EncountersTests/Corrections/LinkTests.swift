@@ -125,7 +125,7 @@ struct LinkTests {
     let call = try await ward.run(opening, at: later).encounter.id
     try await ward.run(EndAllergy(allergy.id, as: .refuted, reason: "the caller denies it"), at: later)
     let record = try await ward.store.read(R4.Patient.self, wrong).resource
-    try await ward.run(AmendPatient(wrong, to: record.with(.dead)), at: later)
+    try await ward.run(ward.amending(wrong, to: record.with(.dead)), at: later)
     let linked = try await ward.store.perform(
       LinkPatient(right, to: call, reason: "a namesake"), as: ward.request(at: later))
     #expect(linked.named(by: .notMoved) == ["Patient/\(wrong)", allergy.reference])

@@ -23,7 +23,7 @@ struct RecheckTests {
     #expect(try await ward.perform(RecordDispense(item.id, by: "FA001")).named(by: .allergyToItem).count == 3)
   }
 
-  @Test("The same medicine, an expiry and missing details are warned of")
+  @Test("The same medicine and missing details are warned of, and an expired item is refused")
   func twice() async throws {
     let patient = try await ward.register()
     let first = try await ward.run(ward.prescribing(for: ward.call(of: patient))).resources[0]
@@ -33,10 +33,8 @@ struct RecheckTests {
     let second = try await ward.perform(ward.prescribing(item, for: ward.call(of: patient)))
     #expect(second.codes == [.incomplete, .sameMedicine] && second.named(by: .sameMedicine) == [first.reference])
     let dispensing = RecordDispense(second.result.resources[0].id, by: "FA002")
-    #expect(
-      try await ward.store.perform(dispensing, as: ward.request(at: Ward.morning.hours(2))).codes == [
-        .notValid, .replaced, .sameMedicine,
-      ])
+    #expect(try await ward.refusal(of: dispensing, at: Ward.morning.hours(2)).code == .invalidTransition)
+    #expect(try await ward.perform(dispensing).codes == [.replaced, .sameMedicine])
     #expect(try await ward.store.read(R4.MedicationRequest.self, dispensing.item).resource.pharmacy == "FA002")
   }
 

@@ -73,13 +73,12 @@ struct WholeCallTests {
     #expect(done.named(by: .orderStands) == [booking.reference])
   }
 
-  @Test("An implausible start is replaced", arguments: [(1, true), (-25, true), (-2, false)] as [(Int64, Bool)])
-  func clock(hours: Int64, isReplaced: Bool) async throws {
+  @Test("A start is stored as given, or refused", arguments: [(1, true), (-13, true), (-2, false)] as [(Int64, Bool)])
+  func clock(hours: Int64, isRefused: Bool) async throws {
     var request = ambulance(try await ward.openCall().encounter.id, "C1", at: R4.Location("here"))
     request.clockStart = Ward.morning.hours(hours)
-    let done = try await ward.perform(request)
-    #expect(done.codes == (isReplaced ? [.replaced] : []))
-    #expect(try await ward.task(done.result.task!).clockStart == (isReplaced ? Ward.morning : request.clockStart))
+    guard !isRefused else { return #expect(try await ward.refusal(of: request).path == "clockStart") }
+    #expect(try await ward.task(ward.run(request).task!).clockStart == request.clockStart)
   }
 
   @Test("Each unit clears for itself", arguments: [true, false])
@@ -92,7 +91,7 @@ struct WholeCallTests {
     try await ward.run(UpdateUnitStatus(unit("A2"), on: task, .conveying))
     let left =
       try await isRejected
-      ? ward.perform(RejectTask(task, reason: "diverted"))
+      ? ward.perform(RejectTask(task, reason: "diverted", unit: nil, lease: 1))
       : ward.perform(UpdateUnitStatus(unit("R1"), on: task, .clear))
     #expect(try await (left.codes, ward.task(task).lead, ward.store.task(of: unit("R1"))) == ([.leadPassed], "A2", nil))
     #expect(

@@ -200,7 +200,7 @@ struct DispatchTests {
     try await ward.dispatch(unit("A1"), to: first)
     try await ward.run(UpdateUnitStatus(unit("A1"), on: first, .mobile))
     #expect(try await ward.store.dispatchQueue(of: Ward.ambulance).map(\.task) == [second])
-    try await ward.run(RejectTask(first, reason: "puncture"), at: Ward.morning.minutes(10))
+    try await ward.run(RejectTask(first, reason: "puncture", unit: nil, lease: 1), at: Ward.morning.minutes(10))
     #expect(try await ward.store.dispatchQueue(of: Ward.ambulance).map(\.task) == [first, second])
     #expect(try await ward.store.task(of: unit("A1")) == nil)
     // The claims go on where they were.
@@ -282,7 +282,7 @@ struct DispatchTests {
     ward.keyspace(.wales).intercept(nil)
     // The unit breaks down, and the task waits again. A late copy of the request must not hand it over to the Welsh task
     // that has ended: it would stand in no queue.
-    try await ward.run(RejectTask(task, reason: "breakdown"))
+    try await ward.run(RejectTask(task, reason: "breakdown", unit: unit("A1")))
     do {
       _ = try await ward.store.mutualAid(MutualAid(task, to: wales, reason: "nearer"), as: request)
       Issue.record("a request that was given up handed a task over")

@@ -179,6 +179,7 @@ struct HandOverTests {
   /// original task.
   private struct PreviousTakeOver: EncounterOperation {
     static let name = CreateReplacementTask.name
+    static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
     var origin: ResourceID
     var service: Service
     var reason: String
@@ -208,7 +209,7 @@ struct HandOverTests {
     if isServed {
       let crew = unit("W1", of: Self.wales)
       try await half.ward.dispatch(crew, to: half.other)
-      for status in [UnitStatus.mobile, .clear] {
+      for status in [UnitStatus.onScene, .clear] {
         try await half.ward.run(UpdateUnitStatus(crew, on: half.other, status))
       }
     }
@@ -223,6 +224,7 @@ struct HandOverTests {
   /// A claim as the previous release implements it, which checks only the lease and knows nothing of pending handovers.
   private struct PreviousClaim: EncounterOperation {
     static let name = ClaimTask.name
+    static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
     var task: ResourceID
     var home: Nation? { task.home }
 

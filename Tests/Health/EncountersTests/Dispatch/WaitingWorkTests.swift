@@ -80,10 +80,10 @@ struct WaitingWorkTests {
     #expect(try await ward.store.places(of: [task], in: .england)[task] == "by the gate")
     #expect(try await ask(for: call, at: R4.Location("by the gate")).codes == [])
     #expect(try await ask(for: call, at: R4.Location("by the lake")).codes == [.addressChanged])
-    #expect(try await ward.store.places(of: [task], in: .england)[task] == "by the lake")
+    #expect(try await ward.store.places(of: [task], in: .england)[task] == "by the lake, amended-address by the gate")
     #expect(try await ask(for: call, at: R4.Location("by the bandstand")).codes == [.addressKept])
     #expect(try await ask(for: call, at: R4.Location("by the gate")).codes == [.addressChanged])
-    #expect(try await ward.store.places(of: [task], in: .england)[task] == "by the gate")
+    #expect(try await ward.store.places(of: [task], in: .england)[task] == "by the lake, amended-address by the gate")
   }
 
   @Test(

@@ -64,7 +64,7 @@ import Testing
       AllocateUnit(unit("A1"), to: one, as: .support, lease: 7),
       UpdateUnitStatus(unit("A1"), on: one, .onScene),
       StandDown(one, reason: "why"),
-      RejectTask(one, reason: "why"),
+      RejectTask(one, reason: "why", unit: nil),
       ReassignTask(task: one, service: provider, reason: "why"),
       CreateReplacementTask(origin: one, service: provider, reason: "why", for: Identifier(high: 3, low: 4)),
       HandOverTask(task: one, successor: other, reason: "why"),
@@ -112,6 +112,7 @@ import Testing
       AmendEncounter.Correction(
         one, reason: "why", outcome: coding, start: Ward.morning, end: Ward.now, clinician: "a"),
       RecordDispense.Supply(resource(), by: "FA001", encounter: one, patient: other),
+      MutualAid(one, to: provider, reason: "why"), UpdateTask(task: one, priority: urgency),
     ]
   }()
 

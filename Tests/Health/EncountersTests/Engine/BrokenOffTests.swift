@@ -72,7 +72,7 @@ struct BrokenOffTests {
     #expect(try await ward.dying(after: steps) { try await $0.merge(merge, as: request) } == (steps == 3))
     #expect(try await ward.store.read(R4.Patient.self, survivor).resource.isActive)
     // Amending the duplicate's demographics must not lose the pending merge.
-    if steps < 3 { try await ward.run(AmendPatient(duplicate, to: R4.Patient(unknown: nil))) }
+    if steps < 3 { try await ward.run(ward.amending(duplicate, to: R4.Patient(unknown: nil))) }
     try await ward.settleAll(at: Self.later)
     let merged = try await ward.store.read(R4.Patient.self, duplicate).resource
     #expect(merged.replacedBy == (steps == 0 ? nil : survivor))

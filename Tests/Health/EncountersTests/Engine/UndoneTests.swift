@@ -35,7 +35,7 @@ struct UndoneTests {
     let patient = try await ward.run(RegisterPatient(at: .wales, record)).id
     let amended = [record.with(.restricted), record.with(.dead), record.with(["gender": "female"])][index]
     let point = ward.keyspaces.map(\.rows)
-    try await ward.run(AmendPatient(patient, to: amended))
+    try await ward.run(ward.amending(patient, to: amended))
     let expected: [[UndoneOperation.RealWorldEffect]] = [[.restriction], [.death], []]
     #expect(restore(ward, to: point).map(\.effects) == [expected[index]])
   }

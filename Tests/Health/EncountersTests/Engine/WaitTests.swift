@@ -37,11 +37,13 @@ struct WaitTests {
     // A service's first two tasks also check that it exists.
     _ = try await ward.openIncident()
     let (_, task) = try await ward.openIncident()
-    #expect(try await asked(ambulance(ward.openCall().encounter.id), at: ward.store) == "w")
+    // The read looks for an ended task whose wait the new one keeps.
+    #expect(try await asked(ambulance(ward.openCall().encounter.id), at: ward.store) == "rw")
     let dispatcher = desk()
     #expect(try await asked(ClaimTask(task, holder: "desk 1"), at: dispatcher) == "rw")
     #expect(try await asked(AllocateUnit(unit("A1"), to: task, lease: 1), at: dispatcher) == "w")
     #expect(try await asked(UpdateUnitStatus(unit("A1"), on: task, .mobile), at: dispatcher) == "w")
+    try await dispatcher.perform(UpdateUnitStatus(unit("A1"), on: task, .onScene), as: ward.request())
     #expect(try await asked(UpdateUnitStatus(unit("A1"), on: task, .clear), at: dispatcher) == "rw")
     #expect(try await asked(CancelEncounter(ward.openCall().encounter.id, reason: "hung up"), at: desk()) == "rwr")
     let call = try await ward.openCall().encounter.id

@@ -122,7 +122,7 @@ extension NightShift {
       let request = try await read(R4.ServiceRequest.self, task.focus)
       place = target(of: request.json["locationReference"]?[0])
     }
-    let address = try await read(R4.Location.self, place).text ?? "no address"
+    let address = try await read(R4.Location.self, place).text?.prefix { $0 != "," }.description ?? "no address"
     let rank = task.rank ?? Int.max
     // If a warning reported that the task missed this change, copy the task's values into the model. The warning then
     // excuses this change, but no later one.

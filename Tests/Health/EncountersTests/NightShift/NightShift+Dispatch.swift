@@ -118,7 +118,7 @@ extension NightShift {
     if wasLoaded { try requireWarning(.patientOnBoard, naming: job.id) }
     job.crew.remove(at: index)
     guard job.crew.isEmpty else { return }
-    if !job.wasReached { try requireWarning(.notReached, naming: job.id) }
+    guard job.wasReached else { return try requireWarning(.notReached, naming: job.id) }
     model.jobs.removeAll { $0 === job }
   }
 

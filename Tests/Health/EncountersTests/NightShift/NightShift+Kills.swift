@@ -135,8 +135,10 @@ extension NightShift {
     try await perform(
       IssuePrescription(for: ordered.encounter.id, number: token, .electronic, [Ward.item], to: "FA001"),
       as: .prescribing)
-    let booking = try await perform(BookAppointment(desks.ward.slot(), for: ordered.encounter.id), as: .booking).id
-    let rebooking = RebookAppointment(booking, to: try await desks.ward.slot(.wales), reason: "nearer")
+    let booking = try await perform(
+      BookAppointment(desks.ward.slot(after: now), for: ordered.encounter.id), as: .booking
+    ).id
+    let rebooking = RebookAppointment(booking, to: try await desks.ward.slot(.wales, after: now), reason: "nearer")
     request = nextRequest()
     _ = try await performWithKills("rebook", as: .booking) { try await $0.rebook(rebooking, as: request) }
     let known = try await desks.ward.register(.wales)

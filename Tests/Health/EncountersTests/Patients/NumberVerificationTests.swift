@@ -126,7 +126,7 @@ struct NumberVerificationTests {
       let refusal = try await ward.refusal(of: RegisterPatient(at: .scotland, known))
       #expect(refusal.code == .duplicate && refusal.rule == 10 && refusal.about == ["Patient/\(first)"])
       let other = try await ward.run(RegisterPatient(at: .scotland, R4.Patient(unknown: nil))).id
-      #expect(try await ward.refusal(of: AmendPatient(other, to: known)).code == .duplicate)
+      #expect(try await ward.refusal(of: ward.amending(other, to: known)).code == .duplicate)
       // The checker reports the missing claim on the number, and an index rebuild adds it.
       #expect(try await ward.store.check().faults.contains { $0.rule == 10 && $0.about == ["Patient/\(first)"] })
       _ = try await ward.store.rebuildIndexes()
@@ -141,7 +141,7 @@ struct NumberVerificationTests {
     let id = try await madeByOlderClient(ward, at: .england)
     var patient = Self.patient(Self.wales, "nn")
     patient.json.setMember("gender", to: "female")
-    try await ward.run(AmendPatient(id, to: patient))
+    try await ward.run(ward.amending(id, to: patient))
     #expect(try await ward.store.check().faults == [])
   }
 

@@ -112,7 +112,8 @@ struct PatientTests {
   func amended() async throws {
     let ward = Ward()
     let first = try await ward.run(RegisterPatient(at: .england, R4.Patient(Self.nhs, isVerified: true)))
-    try await ward.run(AmendPatient(first.id, to: R4.Patient(Demographics(given: "Elowen"))))
+    try await ward.run(ward.amending(first.id, to: R4.Patient(Self.nhs, isVerified: true, Demographics(given: "Elowen"))))
+    try await ward.run(ward.amending(first.id, to: R4.Patient(Demographics(given: "Elowen"))))
     let second = RegisterPatient(at: .wales, R4.Patient(Self.nhs, isVerified: true))
     #expect(try await ward.refusal(of: second).code == .duplicate)
     #expect(try await ward.store.releaseClaim(on: Self.nhs))
@@ -207,7 +208,6 @@ struct PatientTests {
         try await ward.store.merge(MergePatients(duplicate.id, into: survivor.id), as: ward.request())
       }
     }
-    #expect(try await ward.refusal(of: MergePatients(duplicate.id, into: survivor.id)).path == "survivor")
     let request = ward.request()
     for isRepeat in [false, true] {
       let done = try await ward.store.merge(MergePatients(duplicate.id, into: survivor.id), as: request)
@@ -312,8 +312,8 @@ struct PatientTests {
 
     // Who once had a number may have taken somebody's place, and yields to nobody.
     let amended = try await ward.openCall(at: service(.wales, "7A1AU"))
-    try await ward.run(AmendPatient(amended.patient, to: R4.Patient(Self.nhs, isVerified: true)))
-    try await ward.run(AmendPatient(amended.patient, to: R4.Patient(Demographics(given: "Elowen"))))
+    try await ward.run(ward.amending(amended.patient, to: R4.Patient(Self.nhs, isVerified: true, Demographics(given: "Elowen"))))
+    try await ward.run(ward.amending(amended.patient, to: R4.Patient(Demographics(given: "Elowen"))))
     try await ward.run(LinkPatient(english.patient, to: amended.encounter.id))
     #expect(try await ward.store.read(R4.Patient.self, amended.patient).resource.isActive)
     #expect(try await ward.store.check().faults.isEmpty)
@@ -333,7 +333,7 @@ struct PatientTests {
 
     // Somebody unknown who calls again is identified by the second encounter as well.
     let first = try await ward.openCall()
-    try await ward.run(AmendPatient(first.patient, to: R4.Patient(Demographics(given: "Elowen"))))
+    try await ward.run(ward.amending(first.patient, to: R4.Patient(Demographics(given: "Elowen"))))
     try await ward.run(CancelEncounter(first.encounter.id, reason: "hung up"))
     let second = try await ward.run(ReopenEncounter(first.encounter.id)).encounter.id
     try await ward.run(LinkPatient(right, to: second))

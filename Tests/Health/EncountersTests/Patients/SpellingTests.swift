@@ -201,7 +201,9 @@ struct SpellingTests {
     let ward = Ward()
     let patient = try await ward.run(RegisterPatient(at: .wales, R4.Patient(Self.person("Siân", "Llanfiction")))).id
     #expect(!ward.rows("un/pid/pd/").isEmpty)
-    try await ward.run(AmendPatient(patient, to: R4.Patient(Self.person("Hester", "Llŷr"))))
+    for given in ["Siân", "Hester"] {
+      try await ward.run(ward.amending(patient, to: R4.Patient(Self.person(given, "Llŷr"))))
+    }
     let typed = Demographics(given: "Sian", family: "Llanfiction", postcode: "ZZ99 9ZZ")
     #expect(try await ward.store.matchPatients(typed).patients.isEmpty)
     #expect(try await ward.store.rebuildIndexes().mended == 0)
@@ -209,9 +211,9 @@ struct SpellingTests {
     try ward.forgetPlainSpellings(of: Self.person("Hester", "Llŷr"))
     var changed = R4.Patient(Self.person("Hester", "Llŷr"))
     changed.json.setMember("telecom", to: [["system": "phone", "value": "01632 960000"]])
-    try await ward.run(AmendPatient(patient, to: changed))
+    try await ward.run(ward.amending(patient, to: changed))
     #expect(try await ward.store.rebuildIndexes().mended == 0)
-    try await ward.run(AmendPatient(patient, to: R4.Patient(Self.person("Hester", "Llyr"))))
+    try await ward.run(ward.amending(patient, to: R4.Patient(Self.person("Hester", "Llyr"))))
     #expect(ward.rows("un/pid/pd/").isEmpty)
   }
 
@@ -220,7 +222,9 @@ struct SpellingTests {
     let ward = Ward()
     let patient = try await ward.run(RegisterPatient(at: .wales, R4.Patient(Self.person("Siân", "Llanfiction")))).id
     let left = ward.rows("un/pid/pd/")
-    try await ward.run(AmendPatient(patient, to: R4.Patient(Self.person("Hester", "Dummond"))))
+    for given in ["Siân", "Hester"] {
+      try await ward.run(ward.amending(patient, to: R4.Patient(Self.person(given, "Dummond"))))
+    }
     ward.keyspace(.wales).damage(
       left.compactMap { row in row.value.map { .put(key: row.key, value: $0, wantsPrevious: false) } })
     let typed = Demographics(given: "Sian", family: "Llanfiction", postcode: "ZZ99 9ZZ")

@@ -35,15 +35,15 @@ struct SupplyTests {
     #expect(try await ward.refusal(of: dispense(0)).path == "quantity")
     try await ward.run(dispense(3), at: Ward.morning.minutes(-1))
     #expect(try await ward.refusal(of: dispense(3, isWhole: true)).path == "quantity")
+    try await ward.run(dispense(nil), at: Ward.morning.adding(seconds: -30))
     #expect(try await ward.perform(dispense(5)).codes == [.overSupplied])
-    try await ward.run(dispense(nil), at: Ward.morning.minutes(1))
-    #expect(try await listed().supplied == "part: 3 tablets + 5 tablets + an unstated quantity")
+    #expect(try await listed().supplied == "part: 3 tablets + an unstated quantity + 5 tablets")
   }
 
-  @Test("A dispense without a quantity warns once the parts add up to the whole")
+  @Test("A dispense is refused once the parts add up to the whole")
   func unstatedExcess() async throws {
     #expect(try await ward.perform(dispense(7)).codes == [])
-    #expect(try await ward.perform(dispense(nil, isWhole: true)).codes == [.overSupplied])
+    #expect(try await ward.refusal(of: dispense(nil, isWhole: true)).code == .invalidTransition)
   }
 
   @Test("A list warns of an expired item before it is dispensed")

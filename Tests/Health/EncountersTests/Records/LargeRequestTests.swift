@@ -71,7 +71,7 @@ struct LargeRequestTests {
     #expect(try await ward.store.record(of: known, only: "Observation").resources.count == 100)
     try await expectWholeIndex()
 
-    try await ward.run(AmendPatient(known, to: try patient("Quillfeather")))
+    try await ward.run(ward.amending(known, to: try patient("Quillfeather")))
     let duplicate = try await ward.run(RegisterPatient(at: .england, try patient("Quillfeather"))).id
     try await ward.run(MergePatients(duplicate, into: known))
     for task in tasks { try await ward.run(StandDown(task, reason: "a hoax")) }

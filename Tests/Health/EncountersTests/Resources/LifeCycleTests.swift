@@ -45,11 +45,11 @@ struct LifeCycleTests {
     let allowed: [TaskStatus: [DispatchEvent: TaskStatus]] = [
       .requested: [
         .claim: .received, .reprioritise: .requested, .standDown: .cancelled, .reassign: .requested,
-        .handOver: .cancelled,
+        .handOver: .cancelled, .missedArrival: .completed,
       ],
       .received: [
         .claim: .received, .release: .requested, .reprioritise: .received, .allocate: .accepted, .reject: .requested,
-        .standDown: .cancelled, .reassign: .requested, .handOver: .cancelled,
+        .standDown: .cancelled, .reassign: .requested, .handOver: .cancelled, .missedArrival: .completed,
       ],
       .accepted: [
         .reprioritise: .accepted, .support: .accepted, .progress: .inProgress, .clear: .completed, .reject: .requested,
@@ -186,7 +186,7 @@ struct LifeCycleTests {
       (.support, { task, _ in AllocateUnit(unit("S9"), to: task, as: .support, lease: nil) }),
       (.progress, { task, _ in UpdateUnitStatus(unit("A1"), on: task, .atHospital) }),
       (.clear, { task, _ in UpdateUnitStatus(unit("A1"), on: task, .clear) }),
-      (.reject, { task, _ in RejectTask(task, reason: "breakdown") }),
+      (.reject, { task, _ in RejectTask(task, reason: "breakdown", unit: nil, lease: 1) }),
       (.standDown, { task, _ in StandDown(task, reason: "not needed") }),
     ]
     for status in [TaskStatus.requested, .received, .accepted, .inProgress, .completed, .cancelled] {
@@ -200,7 +200,7 @@ struct LifeCycleTests {
         if [.accepted, .inProgress, .completed].contains(status) {
           try await ward.run(AllocateUnit(unit("A1"), to: task, lease: lease))
         }
-        if status == .inProgress { try await ward.run(UpdateUnitStatus(unit("A1"), on: task, .mobile)) }
+        if [.inProgress, .completed].contains(status) { try await ward.run(UpdateUnitStatus(unit("A1"), on: task, .onScene)) }
         if status == .completed { try await ward.run(UpdateUnitStatus(unit("A1"), on: task, .clear)) }
         if status == .cancelled { try await ward.run(StandDown(task, reason: "not needed")) }
         #expect(try await ward.task(task).status == status)
@@ -209,7 +209,8 @@ struct LifeCycleTests {
         let error = await ward.attempt(operation(task, lease))
         if let next = LifeCycles.dispatch.next(status, event) {
           #expect(error == nil, "\(status) by \(event): \(String(describing: error))")
-          #expect(try await ward.task(task).status == next)
+          // A unit that is clear before it has reached the patient returns the task to the queue.
+          #expect(try await ward.task(task).status == (status == .accepted && event == .clear ? .requested : next))
         } else {
           // Without a unit on it there is no unit's status to tell.
           let codes: [EncounterError.Code] = [.invalidTransition] + (event == .progress || event == .clear ? [.notFound] : [])

@@ -226,6 +226,7 @@ struct ArchiveTests {
 /// An import as 0.4.0 does it.
 private struct UncheckedImport: EncounterOperation {
   static let name = StoreResources.name
+  static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   let work: StoreResources
   var home: Nation? { work.home }
 

@@ -157,8 +157,8 @@ struct ArchivedVisitTests {
     ward.keyspaces.flatMap(\.rows).filter { $0.key.bytes.starts(with: "r/\(type)/".utf8) }.compactMap(\.json)
   }
 
-  /// Checks the cluster after ``resent`` was sent, recalls the visit, and archives it again.
-  private func expectCareStored(keepsLink: Bool) async throws {
+  /// Checks the cluster after ``resent`` was imported, recalls the visit, and archives it again.
+  private func expectCareStored() async throws {
     #expect(["AllergyIntolerance", "Condition", "Observation"].map { stored($0).count } == [1, 1, 0])
     let evidence: JSONValue = try #require(stored("Condition").first?["evidence"]?[0]?["detail"])
     #expect(evidence[1] == finding("new").referenceWithoutID)
@@ -167,7 +167,7 @@ struct ArchivedVisitTests {
     let call: ResourceID = try #require(ResourceID(stored("Encounter")[0]["id"]?.string ?? "", at: .england))
     #expect(try await archive.recall(call).differing == [])
     let recalled: [String] = stored("Observation").map { "Observation/\($0["id"]?.string ?? "")" }
-    #expect(recalled.count == 1 && evidence.references == (keepsLink ? recalled : []))
+    #expect(recalled.count == 1 && evidence.references == recalled)
     #expect(try await archive.faults(withNotes: true) == [])
     #expect(try await archive.run().calls == 1)
     #expect(["AllergyIntolerance", "Condition", "Observation"].map { stored($0).count } == [1, 1, 0])
@@ -176,19 +176,16 @@ struct ArchivedVisitTests {
 
   // MARK: Tests
 
-  @Test("A transaction that resends the visit stores what stays, and names the rest", arguments: [true, false])
+  @Test("A transaction that resends the visit stores nothing until the visit is recalled", arguments: [true, false])
   func transaction(isPut: Bool) async throws {
-    let names: [String] = try await archiveVisit(isPut: isPut)
-    let stubs: [JSONValue] = stored("Encounter")
-    let id: Identifier = .random()
-    let answer: Answer = try await bundle(resent, isPut: isPut, id: id)
-    try #require(answer.statuses == [200, isPut ? 409 : 200, 409, 409, 201, 201], "\(answer.json.text())")
-    #expect(answer.names[3] == "" && answer.responses[3]["outcome"]?["issue"]?[0]?["severity"] == "error")
-    #expect(try await bundle(resent, isPut: isPut, id: id) == answer)
-    #expect(try await bundle(resent, isPut: isPut).statuses.suffix(4) == [409, 409, 200, 200])
-    #expect(try await send(.get, "AllergyIntolerance?patient=\(names[0])").json["total"] == 1)
-    #expect(stored("Encounter") == stubs)
-    try await expectCareStored(keepsLink: isPut)
+    _ = try await archiveVisit(isPut: isPut)
+    #expect(try await bundle(resent, isPut: isPut).verdict == "409 archived")
+    #expect(stored("AllergyIntolerance") == [] && stored("Condition") == [])
+
+    let call: ResourceID = try #require(ResourceID(stored("Encounter")[0]["id"]?.string ?? "", at: .england))
+    #expect(try await archive.recall(call).differing == [])
+    #expect(try await bundle(resent, isPut: isPut).statuses == [200, 200, 200, 201, 201, 201])
+    #expect(try await archive.faults() == [])
   }
 
   @Test("A write that has only archived entries is refused, also in a batch")
@@ -206,7 +203,7 @@ struct ArchivedVisitTests {
     #expect(try await send(.post, "AllergyIntolerance", allergy).status == 201)
   }
 
-  @Test("Entries under Quartet's ids are left out too, whatever version they expect")
+  @Test("Entries under Quartet's ids refuse the transaction too, whatever version they expect")
   func storedIDs() async throws {
     let names: [String] = try await archiveVisit()
     let id: JSONValue = .string(String(names[2].trimmingPrefix("Observation/")))
@@ -219,14 +216,14 @@ struct ArchivedVisitTests {
       send(.get, names[1]).json, changed(finding("old"), ["id": id, "meta": ["versionId": "3"]]),
       resource("Flag", "f", ["status": "active"]), document,
     ])
-    #expect(answer.statuses == [409, 409, 201, 201], "\(answer.json.text())")
+    #expect(answer.verdict == "409 archived" && stored("Flag") == [], "\(answer.json.text())")
   }
 
   @Test("A problem may cite an archived finding in any way, but does not duplicate an archived diagnosis")
   func problems() async throws {
     let names: [String] = try await archiveVisit(with: [resource("Condition", "asthma", [:])])
     for isPut in [true, false] {
-      #expect(try await bundle([problem(citing: names[2]), allergy], isPut: isPut).statuses.first == 409)
+      #expect(try await bundle([problem(citing: names[2]), allergy], isPut: isPut).verdict == "409 archived")
     }
     for target in [names[2], "Observation/old", "Observation?identifier=urn:ward|old"] {
       let answer: Answer = try await send(.post, "Condition", problem(citing: target))
@@ -240,9 +237,9 @@ struct ArchivedVisitTests {
   func otherPatient() async throws {
     _ = try await archiveVisit(with: [person("q", "9434765870")])
     let other: JSONValue = ["subject": link("Patient/q")]
-    #expect(try await bundle([changed(visit, other), allergy]).verdict == "409 anothers-record")
+    #expect(try await bundle([changed(visit, other), allergy]).status == 409)
     for isPut in [true, false] {
-      #expect(try await bundle([changed(finding("new"), other), allergy], isPut: isPut).status == 422)
+      #expect(try await bundle([changed(finding("new"), other), allergy], isPut: isPut).status == 409)
       #expect(try await bundle([changed(allergy, ["patient": link("Patient/q")])], isPut: isPut).status == 422)
     }
     #expect(stored("AllergyIntolerance") == [])
@@ -259,7 +256,7 @@ struct ArchivedVisitTests {
     let revoked: JSONValue = changed(referral, ["status": "revoked"])
     #expect(try await refusals(resent + [revoked]) == ["archived", "archived", "archived"])
     #expect(stored("ServiceRequest").first?["status"] == "revoked")
-    try await expectCareStored(keepsLink: true)
+    try await expectCareStored()
   }
 
   @Test("An old file does not make an archived referral active again", arguments: [[], ["ward"]])

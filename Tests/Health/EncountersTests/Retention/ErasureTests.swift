@@ -59,7 +59,7 @@ struct ErasureTests {
     let unmarked = try await ward.store.read(R4.Patient.self, patient).resource
     _ = try await archive.killed(after: 5) { try await archive.erase(patient) }
     #expect(try await archive.faults().count == 1)
-    try await ward.run(AmendPatient(patient, to: unmarked.with(["gender": "other"])))
+    try await ward.run(ward.amending(patient, to: unmarked.with(["gender": "other"])))
     #expect(await ward.store.erasureWarnings(aboutCall: archivedCall, timeout: TestArchive.patience).count == 1)
     #expect(await ward.store.erasureWarnings(aboutCall: neighboursCall, timeout: TestArchive.patience) == [])
     let opened = try await ward.perform(

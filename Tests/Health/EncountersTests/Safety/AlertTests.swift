@@ -15,13 +15,13 @@ struct AlertTests {
   func amendment() async throws {
     let patient = try await ward.run(RegisterPatient(at: .england, nobody.with(.dead).with(.restricted))).id
     #expect(
-      try await ward.perform(AmendPatient(patient, to: nobody.with(["gender": "male"]))).codes == [
+      try await ward.perform(ward.amending(patient, to: nobody.with(["gender": "male"]))).codes == [
         .alertChanged, .alertChanged,
       ])
     #expect(try await ward.alerts(patient) == [.deceased, .restricted])
-    try await ward.run(AmendPatient(patient, to: nobody.with(["deceasedBoolean": false])))
+    try await ward.run(ward.amending(patient, to: nobody.with(["deceasedBoolean": false])))
     #expect(try await ward.alerts(patient) == [.restricted])
-    try await ward.run(AmendPatient(patient, to: nobody.with(["meta": ["security": [["code": "N"]]]])))
+    try await ward.run(ward.amending(patient, to: nobody.with(["meta": ["security": [["code": "N"]]]])))
     #expect(try await ward.alerts(patient) == [])
   }
 
@@ -32,7 +32,7 @@ struct AlertTests {
     let (old, new) = (try await ward.register(.wales), try await ward.register())
     let request = ward.request()
     #expect(try await !ward.dying(after: 2) { try await $0.merge(MergePatients(old, into: new), as: request) })
-    try await ward.run(AmendPatient(old, to: nobody.with(alert)))
+    try await ward.run(ward.amending(old, to: nobody.with(alert)))
     let refusal = await #expect(throws: EncounterError.self) {
       try await ward.store.merge(MergePatients(old, into: new), as: request)
     }
@@ -66,9 +66,9 @@ struct AlertTests {
     var adding = StoreResources(at: .england, [])
     adding.additions = [AdditionalPatientDetails(to: old, nobody.with(.restricted).json)]
     #expect(try await ward.refusal(of: adding).code == .conflict)
-    try await ward.run(AmendPatient(new, to: nobody.with(["deceasedBoolean": false])))
+    try await ward.run(ward.amending(new, to: nobody.with(["deceasedBoolean": false])))
     #expect(try await ward.store.check().faults == [])
-    try await ward.run(AmendPatient(new, to: nobody))
+    try await ward.run(ward.amending(new, to: nobody))
     #expect(try await ward.store.check().faults.map(\.rule) == [18])
   }
 
@@ -87,7 +87,7 @@ struct AlertTests {
     let patient = try await ward.register(.wales)
     let (call, slot) = (try await ward.call(of: patient), try await ward.slot())
     let desk = ward.desk(withoutMajority: .wales)
-    try await ward.run(AmendPatient(patient, to: nobody.with(.dead)))
+    try await ward.run(ward.amending(patient, to: nobody.with(.dead)))
     func isUnchecked(_ work: some EncounterOperation) async throws -> Bool {
       try await desk.perform(work, as: ward.request()).warnings.contains {
         $0.code == .unchecked && $0.about == ["Patient/\(patient)"]
@@ -116,7 +116,7 @@ struct AlertTests {
   func rebooking() async throws {
     let patient = try await ward.register()
     let booking = try await ward.run(BookAppointment(ward.slot(), for: nil, patient: patient)).id
-    try await ward.run(AmendPatient(patient, to: nobody.with(.dead)))
+    try await ward.run(ward.amending(patient, to: nobody.with(.dead)))
     let move = RebookAppointment(booking, to: try await ward.slot(.wales), reason: "nearer")
     #expect(try await ward.store.rebook(move, as: ward.request()).codes == [.deceased])
   }
@@ -132,7 +132,7 @@ struct AlertTests {
       let times = [SlotTimes(Ward.morning, Ward.morning.hours(1))]
       let publishing = PublishSlots(at: .england, of: .new(R4.Schedule(dosService: "2", "Clinic")), times)
       ids = (patient, try await history.perform(publishing, id: opening).result.resources[1].id)
-      try await history.run(AmendPatient(patient, to: nobody.with(members)))
+      try await history.run(history.amending(patient, to: nobody.with(members)))
     }
     let (patient, slot) = try #require(ids)
     #expect(ward.rows("r/Patient/").map(\.modRevision) == other.rows("r/Patient/").map(\.modRevision))
@@ -168,15 +168,6 @@ struct AlertTests {
     #expect(shared.codes == [.sharedNumber] && shared.warnings[0].message.contains("another person's"))
   }
 
-  @Test("Merging records with different numbers warns if both are verified", arguments: [false, true])
-  func mergeOfTwoNumbers(isVerified: Bool) async throws {
-    let one = try await ward.perform(RegisterPatient(at: .england, R4.Patient(number("9991234004"), isVerified: true)))
-    let other = try await ward.perform(
-      RegisterPatient(at: .england, R4.Patient(number("9990000018"), isVerified: isVerified)))
-    let merged = try await ward.perform(MergePatients(other.result.id, into: one.result.id))
-    #expect(merged.codes == (isVerified ? [.contradiction] : []))
-  }
-
   @Test("Twins are told apart by a name that is one text")
   func namesInText() {
     func differ(_ one: JSONValue, _ other: JSONValue) -> Bool {
@@ -194,7 +185,7 @@ struct AlertTests {
   func foreignLabel() async throws {
     let patient = try await ward.register(with: .restricted)
     try await ward.run(
-      AmendPatient(patient, to: nobody.with(["meta": ["security": [["system": "urn:ours", "code": "N"]]]])))
+      ward.amending(patient, to: nobody.with(["meta": ["security": [["system": "urn:ours", "code": "N"]]]])))
     #expect(try await ward.alerts(patient) == [.restricted])
   }
 }

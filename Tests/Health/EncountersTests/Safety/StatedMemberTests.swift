@@ -45,7 +45,7 @@ struct StatedMemberTests {
     let hidden = R4.Appointment().with(["supportingInformation": [.reference("Encounter", call)]])
     #expect(try await ward.refusal(of: BookAppointment(slot, for: nil, patient: other, hidden)).path == "patient")
     let record = R4.Patient(unknown: nil).with(["id": .string(other.text)])
-    #expect(try await ward.refusal(of: AmendPatient(own, to: record)).path == "Patient.id")
+    #expect(try await ward.refusal(of: ward.amending(own, to: record)).path == "Patient.id")
     let unknown = try await ward.openCall().encounter.id
     let byNumber = Ward.item.with(["subject": .patient(number: "9434765870")])
     #expect(try await ward.refusal(of: ward.prescribing(byNumber, for: unknown)).path == "items[0].subject")
@@ -82,7 +82,8 @@ struct StatedMemberTests {
 
   @Test("A default contradicts nothing, nor does a merged record, and a booking lists its patient once")
   func noContradiction() async throws {
-    let (old, new) = (try await ward.register(.wales, "9434765870"), try await ward.register(.england, "9434765919"))
+    let old = try await ward.run(RegisterPatient(at: .wales, R4.Patient(number("9434765870"), isVerified: false))).id
+    let new = try await ward.register(.england, "9434765919")
     let earlier = try await ward.call(of: old)
     try await ward.store.merge(MergePatients(old, into: new), as: ward.request())
     let stated = R4.Encounter(.virtual).with(["status": "in-progress", "subject": .patient(old)])
@@ -125,20 +126,17 @@ struct StatedMemberTests {
     #expect(filled.covers(.array(Array(many.prefix(32)))) && !filled.covers(.array(many)))
   }
 
-  @Test("A call is opened whatever it says of its patient, and warnings name the members")
+  @Test("Warnings name the members that opening a call replaces, and its start is kept")
   func opening() async throws {
-    let (own, other) = (try await ward.register(), try await ward.register())
+    let own = try await ward.register()
     let stated = R4.Encounter(.virtual).with([
-      "status": "finished", "subject": .patient(other), "serviceProvider": .organisation("RX6"),
+      "status": "finished", "serviceProvider": .organisation("RX6"),
       "period": ["start": "2020-01-01T00:00:00Z"],
     ])
     let opened = try await ward.perform(OpenEncounter(at: Ward.service111, for: .patient(own), stated))
     let named = opened.warnings.filter { $0.code == .replaced }.map { $0.message.split(separator: "'")[0] }
-    #expect(
-      named
-        == ["status", "subject.reference", "serviceProvider.identifier.value", "period.start"].map { "Encounter.\($0)" }
-    )
-    #expect(try await ward.encounter(opened.result.encounter.id).patient == own)
+    #expect(named == ["Encounter.status", "Encounter.serviceProvider.identifier.value"])
+    #expect(try await ward.encounter(opened.result.encounter.id).start == instant("2020-01-01T00:00:00Z"))
   }
 
   @Test("A request that 0.3.0 carried out gets its old answer, though it would be refused now")
@@ -233,7 +231,7 @@ struct StatedMemberTests {
           odd.contains { refusal.path?.contains(".\($0.name)") == true },
           "\(Work.name): \(refusal) of \(given.json.text())")
         #expect(
-          refusal.path == "\(Resource.type).id"
+          ["\(Resource.type).id", "Encounter.subject", "Encounter.period.start"].contains(refusal.path)
             || !(Work.self == OpenEncounter.self || Work.self == RequestAmbulance.self))
         return
       }
@@ -253,7 +251,7 @@ struct StatedMemberTests {
         OpenEncounter(at: Ward.service111, for: .new($0), R4.Encounter(.virtual))
       }
       try await judge(R4.Patient(unknown: nil)) { RegisterPatient(at: .england, $0) }
-      try await judge(R4.Patient(unknown: nil)) { AmendPatient(try await ward.register(), to: $0) }
+      try await judge(R4.Patient(unknown: nil)) { try await ward.amending(ward.register(), to: $0) }
       try await judge(answers) { RecordTriage(call, $0) }
       try await judge(answers) {
         RecordTriage(call, $0, replacing: try await ward.run(RecordTriage(call, answers)).made["response"]?.id)

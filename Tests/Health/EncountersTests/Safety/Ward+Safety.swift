@@ -28,6 +28,13 @@ extension Ward {
     return try await run(RegisterPatient(at: nation, patient.with(members))).id
   }
 
+  /// An amendment of the patient's current version.
+  func amending(_ id: ResourceID, to patient: R4.Patient) async throws -> AmendPatient {
+    var meta = patient.json["meta"] ?? [:]
+    meta.setMember("versionId", to: .string("\(try await store.read(R4.Patient.self, id).version)"))
+    return AmendPatient(id, to: patient.with(["meta": meta]))
+  }
+
   func call(of patient: ResourceID) async throws -> ResourceID {
     try await openCall(of: .patient(patient)).encounter.id
   }
@@ -37,9 +44,9 @@ extension Ward {
       for: encounter, number: Identifier.random().hex, .paper, items.isEmpty ? [Self.item] : items, to: "FA001")
   }
 
-  func slot(_ nation: Nation = .england) async throws -> ResourceID {
+  func slot(_ nation: Nation = .england, after time: Instant = Ward.morning) async throws -> ResourceID {
     let plan = R4.Schedule(dosService: "2000099999", "Walk-in centre")
-    let times = [SlotTimes(Self.morning.hours(1), Self.morning.hours(2))]
+    let times = [SlotTimes(time.hours(1), time.hours(2))]
     return try await run(PublishSlots(at: nation, of: .new(plan), times)).resources[1].id
   }
 

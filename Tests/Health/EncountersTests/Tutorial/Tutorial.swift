@@ -187,8 +187,8 @@ struct Tutorial {
     try await calls.triage(encounter, at: morning)
 
     let booking = BookingService(store: store, nation: .england, dosService: "2000099999", agent: agent)
-    try await booking.open(from: morning.adding(seconds: 3_600), count: 3)
-    let appointment = try await booking.bookFirst(for: encounter, from: morning, at: morning)
+    try await booking.open(from: instant("2099-01-10T10:00:00Z"), count: 3)
+    let appointment = try await booking.bookFirst(for: encounter, from: instant("2099-01-10T09:00:00Z"), at: morning)
     #expect(appointment != nil)
 
     let prescribing = PrescribingService(store: store, agent: agent)

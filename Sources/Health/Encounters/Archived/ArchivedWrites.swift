@@ -1,52 +1,9 @@
 import QuartetBase
 package import QuartetJSON
 
-/// The entries of a transaction that are not stored, because they belong to an archived call. Leaving them out lets the
-/// other entries, such as a new allergy, be stored.
-///
-/// A finding that seems new is left out too, because only the archive file could show whether it is a duplicate.
-struct OmittedEntries {
-  /// The omitted entries, as `Type/id`. The operation's result lists them under these names.
-  private(set) var references: [String] = []
-  /// What replaces a reference to an omitted entry whose id was never stored.
-  private var substitutes: [String: JSONValue] = [:]
-
-  /// Omits an entry that has a stub or an archived resource under its id, so that references to it stay valid.
-  mutating func add(archived reference: String) { references.append(reference) }
-
-  /// Omits an entry whose id was made for this request.
-  mutating func add(new reference: String, _ resource: JSONValue) {
-    references.append(reference)
-    substitutes[reference] = resource.referenceWithoutID
-  }
-
-  func contains(_ reference: String) -> Bool { references.contains(reference) }
-
-  /// Lists the omitted entries in an `archived` warning. The request's record keeps the warning for retries.
-  ///
-  /// Refuses the request if all of its entries are omitted, because standard FHIR clients do not show warnings.
-  func report(ofEntries count: Int, calls: [ResourceID], _ view: inout DecisionView) throws(DecisionStop) {
-    guard !references.isEmpty else { return }
-    guard references.count < count else {
-      let stored: [String] = references.filter { substitutes[$0] == nil } + calls.map { "\(R4.Encounter.type)/\($0)" }
-      throw .refused(.archived(Set(stored).sorted()))
-    }
-    view.warnings.append(EncounterWarning(.archived, EncounterWarning.omissionText, about: references))
-  }
-
-  /// Returns the resource without references to ids that were never stored, and warns if it had any.
-  func detaching(_ resource: JSONValue, named name: String, _ view: inout DecisionView) -> JSONValue {
-    let detached: JSONValue = resource.detached(from: substitutes)
-    if detached != resource { view.warnings.append(.detached(name)) }
-    return detached
-  }
-}
-
+// Writes that concern an archived call. A transaction with such an entry is refused whole, even if the entry seems new,
+// because only the archive file could show whether it is a duplicate.
 extension EncounterWarning {
-  package static let omissionText: String =
-    "not stored, because the call is archived. If the content is new or changed, have the call recalled with "
-    + "'quartet archive recall', and send it again with a new request id"
-
   package static func detached(_ name: String) -> EncounterWarning {
     EncounterWarning(
       .unresolved,
@@ -94,17 +51,6 @@ extension DecisionView {
       guard case .refused(let refusal) = error, refusal.code == .notFound else { throw error }
       return nil
     }
-  }
-
-  /// Refuses an omitted entry that names an unknown patient, or another patient than its call's stub does. The sender
-  /// has then confused two patients, so its other entries cannot be trusted.
-  mutating func requirePatient(ofOmitted resource: JSONValue) throws(DecisionStop) {
-    guard let record = PatientReference(in: resource)?.record else { return }
-    try requireExists(R4.Patient.type, record)
-    guard let own = try stub(ofCallOf: resource, besides: [])?.patient else { return }
-    _ = try patient(
-      stated: .reference(R4.Patient.type, record), in: resource, is: .reference(R4.Patient.type, own),
-      at: "\(resource.resourceType ?? "").\(resource.patientMember)")
   }
 
   /// Returns true if a resource of an archivable type is not in the cluster.
