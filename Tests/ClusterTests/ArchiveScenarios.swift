@@ -1,3 +1,4 @@
+import Glibc
 import QuartetBase
 import QuartetClient
 import QuartetEncounters
@@ -54,8 +55,9 @@ private struct ArchivedCall {
     let moved = try await id(json("dispatch mutual-aid \(task) --to-service wales/RT4 --reason nearer")["task"])
     try await run("encounter allocate \(moved) --unit A1")
     for status in ["on-scene", "clear"] { try await run("dispatch unit \(moved) --unit A1 --status \(status)") }
+    let soon = try #require(Instant(milliseconds: (Int64(time(nil)) + 3_600) * 1_000))
     let slots = try await json(
-      "appointment publish --nation england --dos-service 2000001 --name care --from 2024-01-10T09:00:00Z --slots 2")
+      "appointment publish --nation england --dos-service 2000001 --name care --from \(soon) --slots 2")
     let booking = try await json("encounter book \(id(slots["slots"]?[0])) --encounter \(call) \(desk)")
     try await run("appointment arrived \(id(booking["appointment"]))")
     let issued = try await json(

@@ -60,9 +60,12 @@ extension ClusterScenarios {
       return count
     }
 
+    /// When the first slot starts. This is far ahead, because a slot that is over cannot be booked.
+    private static let opening = EncounterLab.morning.adding(seconds: 50 * 365 * 86_400)
+
     private func publish(_ count: Int, _ store: EncounterStore<Keyspace>) async throws -> [ResourceID] {
       let times = (0..<Int64(count)).map { place in
-        let start = EncounterLab.morning.adding(seconds: 600 * place)
+        let start = Self.opening.adding(seconds: 600 * place)
         return SlotTimes(start, start.adding(seconds: 600))
       }
       let plan = R4.Schedule(dosService: "2000099999", "Walk-in centre")
@@ -76,8 +79,8 @@ extension ClusterScenarios {
       while true {
         let free = try await EncounterLab.patiently { () async throws(EncounterError) in
           try await store.slots(
-            ofService: "2000099999", at: .england, from: EncounterLab.morning,
-            before: EncounterLab.morning.adding(seconds: 86_400))
+            ofService: "2000099999", at: .england, from: Self.opening,
+            before: Self.opening.adding(seconds: 86_400))
         }
         guard let slot = free.first?.slot else { return nil }
         do {

@@ -1,3 +1,4 @@
+import QuartetEncounters
 import QuartetJSON
 import QuartetTestSupport
 import Testing
@@ -20,6 +21,10 @@ extension StoredBeforeTests {
       try #require(try await process.end() == 0, "\(script): \(LabFiles.text(of: name + ".err"))")
       return LabFiles.bytes(of: name + ".out")
     }
+    /// Leaves out the version, time and home, which those releases did not export.
+    func resources(_ export: String) throws -> [String] {
+      try export.split(separator: "\n").map { try JSONValue(parsing: String($0)).withoutExportMeta.text() }.sorted()
+    }
     _ = try await shell("tar -xzf \(Self.folder)/\(release)/encrypted.tar.gz")
     _ = try await shell(sources.map { "\(binary) restore \($0) --into data" } ?? "mv killed data")
     let answers = try JSONValue(parsing: LabFiles.bytes(of: directory.path + "/answers.json")).array ?? []
@@ -29,7 +34,8 @@ extension StoredBeforeTests {
       for answer in answers {
         let command = try #require(answer["command"]?.string)
         let text = String(decoding: try await shell("\(quartet) \(command)"), as: UTF8.self)
-        let isSame = text == answer["output"]?.string
+        let stored = try #require(answer["output"]?.string)
+        let isSame = command.hasPrefix("fhir export") ? try resources(text) == resources(stored) : text == stored
         #expect(isSame, "\(command)")
       }
       _ = try await shell("\(quartet) encounters check && \(quartet) encounter open --service wales/7A1AU")

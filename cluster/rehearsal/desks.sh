@@ -71,13 +71,15 @@ work_on_call() {
   perform send $dispatch encounter allocate "$task" --unit "A$call" --lease 1
   perform prescribe $prescribing encounter prescribe "$encounter" \
     --medicine 322236009 --display Paracetamol --dosage 'two tablets' --pharmacy FH123 --organisation X26
+  perform arrive $dispatch encounter allocate "$task" --unit "A$call" --status on-scene
   perform clear $dispatch encounter allocate "$task" --unit "A$call" --status clear
   perform close $calls encounter close "$encounter" --outcome 19712007 --tell W97003
 }
 
 # For each operation, the type of the resource that gets one new version.
 declare -A resource_types=(
-  [open]=Encounter [request]=Task [claim]=Task [send]=Task [prescribe]=MedicationRequest [clear]=Task [close]=Encounter
+  [open]=Encounter [request]=Task [claim]=Task [send]=Task [prescribe]=MedicationRequest [arrive]=Task [clear]=Task
+  [close]=Encounter
 )
 
 # Retries an operation with the same request id until it succeeds, and sets 'resource' to the resource that it wrote.

@@ -198,7 +198,7 @@ private func plain(_ line: String) -> String { (try? JSONValue(parsing: line))?.
     let rest = try await shelf.take(path, options: options)
     #expect(rest.storedBefore > 0)
     #expect(rest.stored + rest.storedBefore == lines.count)
-    #expect(try await shelf.exported().contains(newer.text()))
+    #expect(try await shelf.exported().contains(newer.withoutExportMeta.text()))
   }
 
   @Test("Of two that differ under one name the first that is read is stored, whichever batch is the faster")
@@ -428,7 +428,7 @@ private func plain(_ line: String) -> String { (try? JSONValue(parsing: line))?.
     // Of what stands there twice alike one is stored.
     #expect(stored.count == Set(resources.map { $0.text() }).count)
     // References to entries of the bundle are changed; with these written alike, everything is as it was.
-    let before = Set(resources.map { FHIRSamples.withoutLinks($0).text() })
+    let before = Set(resources.map { FHIRSamples.withoutLinks($0.withoutExportMeta).text() })
     #expect(Set(stored.map { FHIRSamples.withoutLinks(FHIRSamples.withoutService($0)).text() }) == before)
   }
 }

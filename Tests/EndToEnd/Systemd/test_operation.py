@@ -32,8 +32,10 @@ class Operation(unittest.TestCase):
         await_health()
 
     def test_healthy_start_has_no_warning(self):
-        # Ignore 401 warnings, because the set-up retries the new token until the FHIR servers know it.
-        self.assertEqual([line for line in self.first_warnings if "or token (401)" not in line], [])
+        # A server rightly warns between a grant and the arrival of the rules file, and the set-up retries the new token.
+        expected = ("or token (401)", "allows more than this server's rules file")
+        self.assertEqual([line for line in self.first_warnings if not any(text in line for text in expected)], [])
+        self.assertEqual(query("quartet_serve_rules_unapproved > 0"), [])
 
     def test_thread_pool_logs_nothing(self):
         for host in NODES + SERVERS:
