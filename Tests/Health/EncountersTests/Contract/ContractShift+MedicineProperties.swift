@@ -19,7 +19,8 @@ extension ContractShift {
 
     let before = try await status(of: item)
     let isBarred = item.call.isInError || item.valid.contains { !$0.isPast && $0.pharmacy != pharmacy }
-    let isPermitted = before == .active && !isBarred
+    let isCovered = item.valid.map(\.amount).reduce(0, +) >= Item.prescribed
+    let isPermitted = before == .active && !isBarred && !isCovered
     let isReplacement =
       before == .completed && !isBarred && item.supplies.contains(where: \.isVoided)
       && !item.valid.contains(where: \.isFull)
