@@ -163,8 +163,11 @@ private struct ArchivedCall {
     }
     let preamble = try "archive=a reader=desk since=2020-01-01\n" + Self.manual("openssl cms")
     try await shell(preamble + Self.manual("archive.ndjson"))
-    let lines = LabFiles.text(of: "\(place)/archive.ndjson").split(separator: "\n")
-    let archived = export.split(separator: "\n").filter { !$0.contains(#""resourceType":"AllergyIntolerance""#) }
+    func resources(_ text: String) throws -> [String] {
+      try text.split(separator: "\n").map { try JSONValue(parsing: String($0)).withoutExportMeta.text() }
+    }
+    let lines = try resources(LabFiles.text(of: "\(place)/archive.ndjson"))
+    let archived = try resources(export).filter { !$0.contains(#""resourceType":"AllergyIntolerance""#) }
     #expect(Set(lines).isSuperset(of: archived) && Set(lines).count == lines.count)
 
     try await shell(preamble + Self.manual("archived.ndjson", page: "PRIVACY"))
