@@ -98,7 +98,10 @@ struct SecureSetUp {
     try await Polling.retry(until: Clock.now() + timeout, every: .milliseconds(100), if: isPassing) {
       try await recordLabels()
     }
-    _ = try await ControlEditor(client).write([.goals(goals), .setUp(row), grant], as: caller)
+    let editor = try await ControlEditor(client)
+    let revision: Revision = try await editor.write([.goals(goals), .setUp(row), grant], as: caller)
+    // A node that has not adopted this grant yet would refuse the next one as a first grant.
+    _ = try? await editor.nodesBehind(revision)
   }
 
   private func recordLabels() async throws {
