@@ -33,7 +33,11 @@ class Operation(unittest.TestCase):
 
     def test_healthy_start_has_no_warning(self):
         # A server rightly warns between a grant and the arrival of the rules file, and the set-up retries the new token.
-        expected = ("or token (401)", "allows more than this server's rules file")
+        expected = (
+            "or token (401)",
+            "rules file: the role serve for care/service/fhir-2.example.org. See",
+            "rules file: the token care/token/j.jones ",
+        )
         self.assertEqual([line for line in self.first_warnings if not any(text in line for text in expected)], [])
         self.assertEqual(query("quartet_serve_rules_unapproved > 0"), [])
 
