@@ -69,6 +69,8 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
   package var isWrongVersion = false
   /// The row that a ``Code/damaged`` is about, where that is known.
   var row: Key?
+  /// The reservation of a number that another record holds.
+  var takenClaim: RowAddress?
   /// Whether an ``Code/unavailable`` stands for a failure that no retry fixes, such as a closed client.
   var isPermanent = false
 

@@ -142,15 +142,15 @@ struct ImportCatalogue {
   struct Bundle {
     /// SHA-256 over the entries in order; identifies the bundle.
     var digest = Digest.zero
-    /// For a nested bundle, the path of the entry that holds it.
-    var parentEntry: String?
+    /// For a nested bundle, its path in the resource or bundle that was read.
+    var path: String?
     /// For a nested bundle, the index of the one that holds it.
     var parent: Int?
     /// The home nations that the bundle's resources state or imply.
     var homes: Set<Nation> = []
     var home: Nation? { homes.count == 1 ? homes.first : nil }
 
-    func path(ofEntry number: Int) -> String { (parentEntry.map { $0 + ".resource." } ?? "") + "entry[\(number)]" }
+    func path(ofEntry number: Int) -> String { (path.map { $0 + "." } ?? "") + "entry[\(number)]" }
   }
 
   /// Names of the inputs.
@@ -174,6 +174,8 @@ struct ImportCatalogue {
   private(set) var refusals: [ImportRefusal] = []
   /// For each patient number that is referred to, the stored patients who have it. Keyed by index into ``names``.
   var peopleOnRecord: [Int: [StoredPerson]] = [:]
+  /// The same for inactive records, which a source may still refer to.
+  var formerHolders: [Int: [ResourceID]] = [:]
 
   private var sourcePlaces = ["": 0]
   /// For each input that was given a `--source`, the server base URL that is treated as that same source. Keyed by the
@@ -414,6 +416,14 @@ struct ImportCatalogue {
     guard name.isDisputed else { return .node(node) }
     guard let own = disputes[AmbiguousNameKey(name: place, input: input)], own >= 0 else { return .several }
     return .node(own)
+  }
+
+  /// The record that has the number in a node's reference to its patient.
+  func numberedPatient(of node: Int) -> ResourceID? {
+    let own = references[nodes[node].firstReference...].prefix(nodes[node].referenceCount)
+    return own.first { $0.role == .patient }?.beside.flatMap {
+      record(of: target(of: Reference(role: .described, name: $0), from: nodes[node].input))
+    }
   }
 
   func targets(of node: Int) -> [(role: Reference.Role, target: ResolvedReference)] {

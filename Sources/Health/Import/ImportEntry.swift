@@ -49,6 +49,33 @@ struct ImportEntry {
     return resource
   }
 
+  /// Returns the Bundles that a resource holds in `contained` or in parameters, each with its path, and the resource that
+  /// remains. A Parameters belongs to no patient, so it loses them. A contained Bundle stays, for the links to it.
+  static func embeddedBundles(in resource: JSONValue) -> (holder: JSONValue, bundles: [(path: String, json: JSONValue)])
+  {
+    var bundles: [(path: String, json: JSONValue)] = []
+    func search(_ resource: JSONValue, at path: String) {
+      let found = embeddedBundles(in: resource).bundles.map { ("\(path).\($0.path)", $0.json) }
+      bundles += nestedBundle(in: ["resource": resource]).map { [(path, $0)] } ?? found
+    }
+    func withoutBundles(_ holder: JSONValue, _ member: String, at path: String) -> JSONValue {
+      var holder = holder
+      let kept: [JSONValue] = holder.elements(member).enumerated().compactMap { number, parameter in
+        let path: String = "\(path)\(member)[\(number)]"
+        if let inner = parameter["resource"] { search(inner, at: "\(path).resource") }
+        guard parameter["part"] != nil else { return nestedBundle(in: parameter) == nil ? parameter : Optional.none }
+        let rest: JSONValue = withoutBundles(parameter, "part", at: "\(path).")
+        return rest["part"] == nil ? Optional.none : rest
+      }
+      holder.setMember(member, to: .list(kept))
+      return holder
+    }
+    for (number, inner) in resource.elements("contained").enumerated() { search(inner, at: "contained[\(number)]") }
+    guard resource["resourceType"] == "Parameters" else { return (resource, bundles) }
+    let holder: JSONValue = withoutBundles(resource, "parameter", at: "")
+    return (bundles.isEmpty ? resource : holder, bundles)
+  }
+
   var isConditionalCreate: Bool { condition != nil && method != "PUT" }
 
   /// Decodes a condition, given as `QUERY`, `TYPE?QUERY` or a full URL.

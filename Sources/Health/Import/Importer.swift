@@ -259,10 +259,16 @@ public struct Importer<Store: KeyValueStore> {
     }
     func resources(inEntry json: JSONValue, _ number: Int) -> [ImportEntry?] {
       if let nested = ImportEntry.nestedBundle(in: json) { return resources(inBundle: nested) }
-      return [json["resource"].map { ImportEntry($0, place, 0, entry: json, number: number) }]
+      return json["resource"].map { resources(in: $0, entry: json, number) } ?? [nil]
+    }
+    func resources(in resource: JSONValue, entry: JSONValue?, _ number: Int?) -> [ImportEntry?] {
+      let (holder, embedded) = ImportEntry.embeddedBundles(in: resource)
+      return [ImportEntry(holder, place, 0, entry: entry, number: number)]
+        + embedded.flatMap { resources(inBundle: $0.json) }
     }
     if map.form == .bundle { return resources(inEntry: json, text.entry ?? 0) }
-    return json["resourceType"]?.string == "Bundle" ? resources(inBundle: json) : [ImportEntry(json, place, 0)]
+    return json["resourceType"]?.string == "Bundle"
+      ? resources(inBundle: json) : resources(in: json, entry: Optional.none, nil)
   }
 
   private mutating func store(
@@ -300,7 +306,8 @@ public struct Importer<Store: KeyValueStore> {
       report.linked += 1
       if !node.isSettled {
         let body = entry.resource.serialized()
-        item.addition = AdditionalPatientDetails(to: record, entry.resource)
+        let source: String = options.sender?.source ?? links.catalogue.sources[node.source]
+        item.addition = AdditionalPatientDetails(to: record, entry.resource, from: source)
         // This Patient is not stored itself, so no operation warns of its codes and identifiers.
         let doubts: [EncounterWarning] = StoredContent(entry.resource).warnings.filter { $0.code == .doubtfulCode }
         if !doubts.isEmpty {
@@ -312,6 +319,10 @@ public struct Importer<Store: KeyValueStore> {
       return report.store(node.type, at: nation)
     } else {
       var linked: JSONValue = links.stored(entry.resource, as: record, context)
+      if let reason = links.contradiction, !entry.resource.isExported {
+        links.catalogue.refuse(place, "anothersRecord", reason)
+        return refuse(place)
+      }
       if options.sender != nil { linked = linked.withSendersTime(from: linked) }
       if options.replaces, node.type == R4.Encounter.type, node.isPlaceholder, !node.isThere, entry.condition == nil {
         warn(

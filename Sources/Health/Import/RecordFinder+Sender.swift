@@ -41,6 +41,7 @@ extension RecordFinder {
           !$0.isByStoreID || name.source == given && (!name.id.isBareNumber || lookup.matches.count > 1)
         }
         if matches.count == 1 { catalogue.setFound(place, .record(matches[0].survivor)) }
+        if matches.count == 1, matches[0].isByStoreID { importedNames.insert(place) }
         guard matches.count > 1, name.type == R4.Patient.type else { continue }
         let reason: String =
           "a reference matches several patients: refer to the patient by the id that this server assigned"
@@ -48,6 +49,22 @@ extension RecordFinder {
         catalogue.setFound(place, .unsafe(reason))
       }
     }
+  }
+
+  /// Rejects a new resource under a sender's own id whose patient or call is named only by an id that an import kept.
+  /// The sender may mean somebody else who has that id in its own system, unless a number in the reference agrees.
+  mutating func refuseImportedNames(in node: Int) {
+    guard !importedNames.isEmpty, !unnamedNodes.contains(node), !catalogue.nodes[node].isPlaceholder else { return }
+    let targets = catalogue.targets(of: node).filter { [.patient, .encounter].contains($0.role) }
+    // A call must have the resource's patient, so only the first of the two needs to be certain.
+    guard let (_, target) = targets.first, case .name(let name) = target, importedNames.contains(name),
+      catalogue.numberedPatient(of: node) != catalogue.record(of: target)
+    else { return }
+    refuse(
+      node, "anotherPerson",
+      "the referenced \(catalogue.names[name].type) is not yours, but was imported under that id: send yours first. "
+        + "If you mean the imported one, add the patient's number to the reference, or have its source adopted "
+        + "with 'quartet fhir adopt'")
   }
 
   /// Returns the stored resource that each node's id or condition names, and rejects nodes for which that is ambiguous.

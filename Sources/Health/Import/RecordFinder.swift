@@ -38,6 +38,10 @@ struct RecordFinder<Store: KeyValueStore> {
   var storedItems: [Int: [Matcher.MatchableItem]] = [:]
   /// The nodes from EPS messages, such as cancellations, that end a prescription item which was not found.
   var unmatched: [Int] = []
+  /// The names in a sender's references that match only the id which an import kept from another system.
+  var importedNames: Set<Int> = []
+  /// The entries of a FHIR transaction that have no id of the sender's own.
+  var unnamedNodes: Set<Int> = []
   /// Resources whose nation is unknown.
   private(set) var homeless: [Int] = []
   /// True in an encrypted cluster. Ids become part of keys, which are not encrypted, so they must not reveal patient
@@ -172,6 +176,9 @@ struct RecordFinder<Store: KeyValueStore> {
     let asked = places.compactMap { place in number(askedFor: catalogue.names[place]).map { (place: place, number: $0) }
     }
     for ((place, _), people) in zip(asked, try await people(with: asked.map(\.number))) {
+      for person in people where !person.identity.isActive {
+        catalogue.formerHolders[place, default: []].append(person.record)
+      }
       let people = people.contains(where: \.identity.isActive) ? people.filter(\.identity.isActive) : people
       guard let person = people.first else { continue }
       catalogue.peopleOnRecord[place] = people
@@ -317,6 +324,7 @@ struct RecordFinder<Store: KeyValueStore> {
     }
     // Skip the reference checks if an identical resource is stored, because it passed them when it was first imported.
     if !(same.map(hasIdenticalContent) ?? false) { validateReferences(of: node) }
+    if known.isEmpty { refuseImportedNames(in: node) }
     guard catalogue.nodes[node].refusal == nil else { return }
     if assignByItemNumber(node, own: (same ?? (isMapped || !mayBeRenamed(node) ? known.first : nil))?.record) { return }
     // If an earlier import from the same source recorded which stored resource this id means (`isMapped`), use that

@@ -9,6 +9,9 @@ struct ReferenceRewriter {
   /// Warnings about the references in the resource that was rewritten last.
   private(set) var notes: [ImportRefusal.Issue] = []
 
+  /// Why that resource must be refused, if it names two patients as its subject.
+  private(set) var contradiction: String?
+
   /// Maps the current resource's identifier-only patient references to their resolved replacements.
   private var linked: [JSONValue: JSONValue] = [:]
 
@@ -23,6 +26,7 @@ struct ReferenceRewriter {
 
   mutating func stored(_ resource: JSONValue, as record: ResourceID, _ context: ReferenceContext) -> JSONValue {
     notes = []
+    contradiction = nil
     linked = [:]
     isOfPatient = resource["resourceType"]?.string == R4.Patient.type
     let subject = PatientReference(in: resource)
@@ -87,18 +91,17 @@ struct ReferenceRewriter {
     return fitting.count == 1 ? fitting[0].record : nil
   }
 
-  /// Warns if the `reference` and `identifier` of a resource's subject point to different patients.
+  /// Sets ``contradiction`` if the `reference` and `identifier` of a resource's subject point to different patients.
   private mutating func checkSubject(_ subject: PatientReference, _ context: ReferenceContext) {
     guard let reference = catalogue.reference(subject.json, .patient, context), let beside = reference.beside,
       let named = catalogue.record(of: catalogue.target(of: reference, from: context.input)),
       let numbered = catalogue.record(
         of: catalogue.target(of: ImportCatalogue.Reference(role: .described, name: beside), from: context.input)),
-      named != numbered
+      named != numbered, catalogue.formerHolders[beside]?.contains(named) != true
     else { return }
-    note(
-      "twoPatients",
-      "the resource is stored for Patient/\(named), "
-        + "but the patient number in its reference belongs to Patient/\(numbered)")
+    contradiction =
+      "the resource refers to Patient/\(named), but the number in its reference belongs to Patient/\(numbered): "
+      + "correct the one that is wrong"
   }
 
   private mutating func rewritten(_ value: JSONValue, _ context: ReferenceContext) -> JSONValue {
@@ -146,12 +149,14 @@ struct ReferenceRewriter {
   }
 
   /// Resolves a `urn:` URI that names an entry of the same bundle to `Type/id`. Returns nil for any other text.
-  private func entry(_ text: String, _ context: ReferenceContext) -> String? {
+  private mutating func entry(_ text: String, _ context: ReferenceContext) -> String? {
     guard text.hasPrefix("urn:"), let bundle = context.bundle, let alias = catalogue.knownAlias(text, in: bundle) else {
       return nil
     }
-    return reference(
+    let found = reference(
       to: catalogue.target(of: ImportCatalogue.Reference(role: .other, alias: alias), from: context.input))
+    if found == nil { note("danglingReference", "a 'urn:' URL names no single stored resource, so it leads nowhere") }
+    return found
   }
 
   private func reference(to target: ImportCatalogue.ResolvedReference) -> String? {

@@ -45,6 +45,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     let order: [Int] = catalogue.setLevels()
     var finder: RecordFinder<Store> = RecordFinder(store, options, catalogue, at: request.at)
     finder.namedRecords = entries.map { $0.match?.record }
+    finder.unnamedNodes = Set(entries.indices.filter { entries[$0].name?.isIdentifier != false })
     do {
       try await finder.findNames(of: sender, in: directory)
       try await finder.find(in: order)
@@ -143,7 +144,6 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     var operation: ReceiveResources = ReceiveResources(sent, from: sender, at: nation)
     for (node, given) in entries.enumerated() {
       var entry: ReceiveResources.Entry = ReceiveResources.Entry(action(of: node), record(of: node), body(of: node))
-      if entry.action == .keep, !given.isConditionalCreate { operation.warnings.append(.patientKept(entry.record)) }
       // A transaction writes to one nation only, so skip an entry whose resource is stored in another. No change is
       // lost: if the entry had changed that resource, `home()` would have chosen its nation or thrown.
       if entry.record.home != nation { entry.action = .keep }
@@ -262,7 +262,10 @@ package struct TransactionPlanner<Store: KeyValueStore> {
   /// reference whose target has arrived only since.
   private mutating func isUnchanged(_ node: Int) -> Bool {
     guard let match = entries[node].match, let stored = match.json else { return false }
-    guard entries[node].type != R4.Patient.type, PatientReference(in: stored) == nil else {
+    if let record = R4.Patient(json: stored), let sent = R4.Patient(json: body(of: node)) {
+      return match.isOwn && stored.hasSameContent(as: sent.keepingAdditions(of: record).json)
+    }
+    guard PatientReference(in: stored) == nil else {
       return match.isOwn && stored.hasSameContent(as: body(of: node))
     }
     var targets: [String: String] = [:]

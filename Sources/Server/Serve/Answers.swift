@@ -84,9 +84,6 @@ extension JSONValue {
     return named
   }
 
-  /// Returns a JSON array, or nil if there are no elements, because FHIR forbids empty arrays.
-  static func list(_ elements: [JSONValue]) -> JSONValue? { elements.isEmpty ? nil : .array(elements) }
-
   /// Returns an OperationOutcome that reports a success and its warnings.
   static func success(_ text: String, warnings: [EncounterWarning]) -> JSONValue {
     let done: JSONValue = ["severity": "information", "code": "informational", "details": ["text": .string(text)]]

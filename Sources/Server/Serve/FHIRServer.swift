@@ -226,7 +226,9 @@ package final class FHIRServer: Sendable {
     var wasFailing: Bool = false
     while (try? await Task.sleep(for: .milliseconds(Int.random(in: 8_000...12_000)))) != nil {
       let report = await reconciler.run(timeout: settings.timeout)
+      let copied = await cluster.copyPendingDetails(in: nation, by: agent, timeout: settings.timeout).copied
       guard !Task.isCancelled else { return }
+      if copied > 0 { log(LogLine(.info, "\(nation): patients' details copied to other nations' records: \(copied)")) }
       if report.repaired > 0 {
         log(LogLine(.info, "\(nation): tasks synchronised after a hand-over between nations: \(report.repaired)"))
       }

@@ -375,8 +375,9 @@ class Board(DeskTest):
         self.answer(page, "Ambulance", priority="C2", to=self.service)
         expect(page.locator("#tasks")).to_contain_text("3 Oak Street")
         expect(page.locator("#callbacks")).to_be_visible()
-        page.evaluate("dispatchEvent(new Event('beforeprint'))")
-        expect(page.locator("#paper td", has_text="07700 900456")).to_have_count(2)
+        # A row can appear before its number has been read, so print until both rows have it.
+        page.wait_for_function("""() => dispatchEvent(new Event('beforeprint'))
+            && [...document.querySelectorAll('#paper td')].filter((cell) => cell.textContent === '07700 900456').length === 2""")
 
     def test_a_desk_of_clinicians_raises_a_callback_and_names_its_ambulance_service(self):
         page = self.open(self.token("call-handling")[1])

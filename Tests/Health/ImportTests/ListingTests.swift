@@ -10,7 +10,7 @@ struct ListingTests {
   private let shelf = Shelf()
 
   private func item(_ id: String, performer: String) -> String {
-    #"{"resourceType":"MedicationRequest","id":"\#(id)","status":"active","intent":"order","subject":{"display":"x"},"#
+    #"{"resourceType":"MedicationRequest","id":"\#(id)","status":"active","intent":"order","subject":{"reference":"Patient/x"},"#
       + #""medicationCodeableConcept":{"text":"x"},"dispenseRequest":{"performer":\#(performer)}}"#
   }
 

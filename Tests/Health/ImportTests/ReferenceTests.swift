@@ -159,7 +159,7 @@ import Testing
   func refusedByStore() async throws {
     let shelf = Shelf()
     func item(_ id: String, _ nation: String) -> String {
-      #"{"resourceType":"MedicationRequest","id":"\#(id)","status":"active","intent":"order","subject":{"display":"x"},"#
+      #"{"resourceType":"MedicationRequest","id":"\#(id)","status":"active","intent":"order","subject":{"reference":"Patient/x"},"#
         + #""medicationCodeableConcept":{"text":"x"},"meta":{"tag":[{"system":"https://quartet.example/CodeSystem/home","code":"\#(nation)"}]},"#
         + #""groupIdentifier":{"system":"https://fhir.nhs.uk/Id/prescription-order-number","value":"24F5DA-A83008-7EFE6Z"}}"#
     }

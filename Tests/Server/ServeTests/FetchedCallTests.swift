@@ -39,7 +39,9 @@ struct FetchedCallTests {
     resource("Observation/other", ["encounter": "Encounter/other"]),
     resource("Encounter/earlier", ["subject": "Patient/own"]), resource("Binary/a", ["securityContext": "Patient/own"]),
     resource("Observation/withdrawn", ["subject": "Patient/own"]).with("status", "entered-in-error"),
-    resource("Condition/nobody").with("subject", ["display": "a stranger"]),
+    // Only an export can bring a fact that is in no record.
+    resource("Condition/nobody").with("subject", ["display": "a stranger"])
+      .with("meta", ["versionId": "1", "tag": [["system": .string(Vocabulary.homeTag), "code": "england"]]]),
   ]
 
   private func add(_ resources: [JSONValue], at nation: Nation = .england) async throws {

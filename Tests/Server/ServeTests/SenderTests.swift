@@ -121,16 +121,16 @@ struct SenderTests {
     #expect(try await clinic.transaction([byStoredID]).verdict == "409 not-owner")
   }
 
-  @Test("A known patient is used and never changed, merged or relieved of an alert")
+  @Test("A known patient is used and gains a death, but is never merged or relieved of an alert")
   func patients() async throws {
     let dead = try patient.with("deceasedBoolean", true)
     let name = try await stored(ward.transaction([put(patient, "1")])).names[0]
     for _ in 0..<2 {
       let answer = try await clinic.transaction([put(dead, "7"), post(Sample.observation(of: "Patient/7"))])
-      #expect(try stored(answer).results == ["200 v1", "201 v1"] && answer.text.contains("'deceased' was not stored"))
+      #expect(try stored(answer).results == ["200 v2", "201 v1"])
     }
     #expect(
-      try await clinic.send("PUT", "Patient?identifier=\(Sample.nhs)|\(number)", dead).verdict == "409 not-owner")
+      try await clinic.send("PUT", "Patient?identifier=\(Sample.nhs)|\(number)", dead).json?["deceasedBoolean"] == true)
     #expect(try await ward.find("Observation?patient=\(name)").count == 2)
     let twin = try Sample.patient(number, family: "Bell", born: "1990-01-01")
     #expect(try await clinic.transaction([put(twin, "8")]).verdict == "409 anothers-record")
@@ -212,7 +212,7 @@ struct SenderTests {
       ([post(["resourceType": "AuditEvent"])], "only be read"),
       ([post(Sample.observation(of: "Patient/2", in: "Encounter/1"))], "another patient"),
       ([put(misfiled, "1")], "another patient"), ([post(misfiled, unless: "o")], "another patient"),
-      ([post(allergy)], "must name a patient"), ([put(visit("in-progress"), "1")], "cannot return to an open status"),
+      ([post(allergy)], "no patient's record"), ([put(visit("in-progress"), "1")], "cannot return to an open status"),
       ([post(pulse), post(Sample.observation(of: "Patient/3"))], "one for each nation"),
       (Array(repeating: post(pulse), count: 50), "divide it"),
     ]
@@ -324,7 +324,21 @@ struct SenderTests {
     let agent = Agent(user: "", role: "", organisation: "", software: "import")
     try await store.perform(StoreResources(at: .england, [stranger.with("id", "55")]), as: Request(by: agent, at: .now))
     #expect(try await ward.transaction([put(Sample.observation(of: "Patient/55"), "1")]).verdict == "422 not-found")
-    #expect(try await ward.send("PUT", "Patient/55", patient.with("id", "55")).text.contains("prefix"))
+    #expect(try await ward.send("PUT", "Patient/55", stranger.with("id", "55")).text.contains("prefix"))
+  }
+
+  @Test("A sender's own id never leads to an imported patient who has that id")
+  func namesakes() async throws {
+    let agent = Agent(user: "", role: "", organisation: "", software: "import")
+    try await store.perform(StoreResources(at: .england, [patient.with("id", "p-5")]), as: Request(by: agent, at: .now))
+    let pulse = Sample.observation(of: "Patient/p-5")
+    #expect(try await ward.transaction([put(pulse, "1")]).verdict == "409 anothers-record")
+    let numbered = pulse.with(
+      "subject", ["reference": "Patient/p-5", "identifier": ["system": .string(Sample.nhs), "value": .string(number)]])
+    try await stored(ward.transaction([put(numbered, "1")]))
+    #expect(try await ward.send("PUT", "Patient/p-5", stranger.with("id", "p-5")).status == 201)
+    #expect(try await ward.send("POST", "Observation", pulse).verdict == "412 duplicate")
+    #expect(try await clinic.find("Observation?patient=Patient/p-5").count == 1)
   }
 
   @Test("A document keeps its attachment and its patient, and a link or a deletion of its encounter names it")

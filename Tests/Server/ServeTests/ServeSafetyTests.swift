@@ -19,7 +19,7 @@ struct ServeSafetyTests {
     sister.with("name", [["family": "Okafor", "given": ["Ben"]]]).with("gender", "male")
   }
 
-  @Test("A conditional create returns no twin's record, and says if it leaves an alert out")
+  @Test("A conditional create returns no twin's record, and adds a death to its match")
   func conditionalCreate() async throws {
     let (caller, sister) = (try caller(), try Sample.patient("9434765919"))
     _ = try await caller.create(sister)
@@ -27,7 +27,7 @@ struct ServeSafetyTests {
     let refusal = try await caller.send("POST", "Patient", brother(of: sister), condition)
     #expect(refusal.verdict == "409 anothers-record" && refusal.text.contains("given name and gender"))
     let found = try await caller.send("POST", "Patient", sister.with("deceasedBoolean", true), condition)
-    #expect(found.status == 200 && found.headers["x-warning"] == "facts-left-out")
+    #expect(found.status == 200 && found.json?["deceasedBoolean"] == true)
   }
 
   @Test("A match is certain only for the same person")

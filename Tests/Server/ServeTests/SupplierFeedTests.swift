@@ -137,7 +137,10 @@ struct SupplierFeedTests {
     for year in [2020, 2021, 2022] { #expect(try await ward.put(dead(in: year)) == "200 older-version") }
     #expect(try await lab.load([dead(in: 2020)], replacing: true) == [])
     #expect(try await ward.get("Patient/p1")["deceasedBoolean"] == false)
-    #expect(try await ward.put(dead(in: 2022).with("meta", ["lastUpdated": .string("\(Instant.now)")])) == "200")
+    let repeated = dead(in: 2022).with("meta", ["lastUpdated": .string("\(Instant.now)")])
+    #expect(try await ward.put(repeated) == "200 older-version")
+    #expect(try await ward.put(repeated.with("maritalStatus", ["text": "single"])) == "200")
+    #expect(try await ward.get("Patient/p1")["deceasedBoolean"] != true)
   }
 
   @Test("A delayed message with a new death is stored despite an amendment")

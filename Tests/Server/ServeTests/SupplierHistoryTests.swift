@@ -64,7 +64,7 @@ struct SupplierHistoryTests {
     #expect(try await lab.clinic.put(ward.get("Patient/p1").with("maritalStatus", ["text": "single"])) == "200")
     let dead = Own.numbered.with("deceasedBoolean", true)
     #expect(try await lab.load([dead], replacing: true) == [])
-    #expect(try await ward.put(dead) == "200 facts-left-out")
+    #expect(try await ward.put(dead) == "200")
     let patient = try await ward.get("Patient/p1")
     #expect(patient["deceasedBoolean"] == true && patient["maritalStatus"] != nil)
   }
@@ -119,7 +119,7 @@ struct SupplierHistoryTests {
   @Test("A write before the adoption is warned of, and the adoption lists that id without rebinding it")
   func conflicts() async throws {
     #expect(try await lab.load(history, from: "old") == [])
-    #expect(try await ward.put(Own.numbered) == "200 facts-left-out")
+    #expect(try await ward.put(Own.numbered) == "200")
     #expect(try await ward.put(Own.allergy("resolved")) == "201 imported-before")
     #expect(try await ward.put(Own.doctor.with("id", "d2")) == "201")
     #expect(try await lab.clinic.put(Own.nameless) == "201")

@@ -204,7 +204,6 @@ struct SupplierMistakeTests {
       "context", ["encounter": [Own.link("Encounter/v1")]])
     let cases: [(JSONValue, String)] = [
       (pulse.with("encounter", ["identifier": Own.identifier("v1")]), "unresolved"), (letter, "unresolved"),
-      (Self.morphine.with("subject", ["display": "Unknown male"]), "unresolved"),
       (
         visit("v2", minutesAgo: 9).with("status", "finished").with("serviceProvider", ["display": "the trust"]),
         "not-listed"
@@ -214,6 +213,7 @@ struct SupplierMistakeTests {
       #expect(try await ward.put(resource) == "201 \(code)")
       #expect(try await ward.send("POST", resource["resourceType"]!.string!, resource).headers["x-warning"] == code)
     }
+    #expect(try await ward.put(Self.morphine.with("subject", ["display": "Unknown male"])).hasPrefix("422"))
     #expect(try await leftOut().map { $0.hasSuffix("/Binary/later") } == [true])
     #expect(try await ward.put(pulse.with("meta", ["lastUpdated": ago(-60)])).hasPrefix("200"))
     #expect(try await ward.put(pulse.with("meta", ["lastUpdated": ago(-50)])).hasPrefix("409"))

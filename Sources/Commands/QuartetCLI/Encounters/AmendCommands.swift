@@ -44,26 +44,10 @@ extension PatientCommands {
     ],
     work: { desk in
       let number = try desk.patientNumber(desk.invocation.required(1), called: "NUMBER")
-      let (id, timeout) = (try await desk.subject(R4.Patient.type, "PATIENT"), try desk.invocation.timeout())
+      let id = try await desk.subject(R4.Patient.type, "PATIENT")
       let done = try await desk.perform(
         CorrectNumber(of: id, to: number, isVerified: desk.invocation.has("--verified")))
       desk.report(done, DeskAnswer("patient", done.result, "corrected, version \(done.result.version)"))
-      do {
-        let before = try await desk.store.read(R4.Patient.self, id, version: done.result.version - 1, timeout: timeout)
-        for (old, isVerified) in before.resource.numbers
-        where isVerified && old.scheme == number.scheme && old != number {
-          // Release this patient's reservation of the wrong NHS, CHI or H&C number, but only if they still hold it. If
-          // the command is a retry, the number could have been registered to its real owner since the first run.
-          guard try await desk.store.holder(of: old, timeout: timeout) == id else { continue }
-          _ = try await desk.store.releaseClaim(on: old, timeout: timeout)
-        }
-      } catch {
-        throw CommandFailure(
-          .partly, "notReleased",
-          "the record was corrected, but the wrong number was not released. Run 'quartet patient release'. "
-            + "Cause: \(CommandFailure(error).message)",
-          outcome: .applied)
-      }
       return .ok
     })
 }

@@ -66,11 +66,17 @@ extension EncounterDesk {
       var reconciler = TaskReconciler(store, in: nation, as: agent)
       synchronised += await reconciler.run(timeout: timeout).repaired
     }
+    var copied: Int = 0
+    for nation in Nation.allCases {
+      copied += await store.copyPendingDetails(in: nation, by: agent, timeout: timeout).copied
+    }
     if invocation.isJSON {
-      console.json(.object((json(report).members ?? []) + [JSONMember("synchronised", .integer(synchronised))]))
+      let repairs = [JSONMember("synchronised", .integer(synchronised)), JSONMember("copied", .integer(copied))]
+      console.json(.object((json(report).members ?? []) + repairs))
     } else {
       show(report)
       if synchronised > 0 { console.line("handed-over tasks brought up to date after the check: \(synchronised)") }
+      if copied > 0 { console.line("patients' details copied to other nations' records: \(copied)") }
     }
     // The report is printed, so the progress file is not needed any more.
     try file?.remove()

@@ -78,6 +78,7 @@ extension JSONValue {
   /// Whether the resource is a restricted patient, or contains one.
   package var holdsRestrictedPatient: Bool {
     ([self] + elements("contained")).contains { R4.Patient(json: $0)?.alerts.contains(.restricted) == true }
+      || R4.Encounter(json: self)?.statedAlerts.contains(.restricted) == true
   }
 
   /// The NHS, CHI or H&C number in the resource's patient reference, or nil if that reference has a generated id. An

@@ -39,7 +39,11 @@ extension EncounterStore {
     let silent = (try? await silentNations(within: min(timeout / 2, .seconds(1)))) ?? Nation.allCases
     let copies = without(silent, lastKnown: silent)
     let named = await subjects.results { subject in
-      await copies.checking { (store) async throws(EncounterError) in try await store.records(of: subject, clock) }
+      var isLabelled = false
+      let found = await copies.checking { (store) async throws(EncounterError) in
+        try await store.records(of: subject, clock) { isLabelled = $0.statedAlerts.contains(.restricted) }
+      }
+      return isLabelled ? (records: found.records, doubt: .restricted(by: found.records)) : found
     }
     // Check each distinct patient once, because many subjects resolve to the same patient.
     let labelled = await Set(
@@ -84,7 +88,10 @@ extension EncounterStore {
   }
 
   /// Resolves a subject to the ids of its stored Patient records. Each id includes its home nation.
-  private func records(of subject: Access.Subject, _ clock: Deadline) async throws(EncounterError) -> [ResourceID] {
+  /// - Parameter inspect: is given the subject's call, if it is one.
+  private func records(of subject: Access.Subject, _ clock: Deadline, inspect: (R4.Encounter) -> Void = { _ in })
+    async throws(EncounterError) -> [ResourceID]
+  {
     var reader = RecordReader(self) { clock.rest }
     switch subject {
     case .everybody: return []
@@ -92,6 +99,7 @@ extension EncounterStore {
       return id.home != nil ? [id] : try await reader.patient(id, near: nation).map { [$0.id] } ?? []
     case .encounter(let id, let nation):
       guard let call = try await reader.find(R4.Encounter.type, id, near: nation) else { return [] }
+      R4.Encounter(json: call.json).map(inspect)
       let holders = try await holders(ofNumberIn: call.json, clock)
       guard let patient = PatientReference(in: call.json)?.record else { return holders }
       return try await records(of: .patient(patient, near: call.nation), clock) + holders

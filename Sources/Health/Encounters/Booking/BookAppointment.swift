@@ -30,10 +30,12 @@ public struct BookAppointment: EncounterOperation {
     if let member = appointment.forbiddingMember { throw .refused(.forbidding("Appointment.\(member)")) }
     var draft = appointment
     var subject = patient
+    var call: R4.Encounter?
     let encounter = encounter ?? appointment.encounter
     if let encounter {
       let found = try view.evidence(R4.Encounter.self, encounter)
       try found.requireNotArchived()
+      call = found
       guard let status = found.status, status != .cancelled, status != .enteredInError else {
         throw .refused(
           EncounterError(
@@ -54,7 +56,7 @@ public struct BookAppointment: EncounterOperation {
     guard let subject else { throw .refused(.invalid("patient", "a booking needs a patient or an encounter")) }
     try view.requireExists(R4.Patient.type, subject)
     try setPatient(subject, in: &draft, &view)
-    try view.requireAlive(subject, isOverridden: despiteDeath == true)
+    try view.requireAlive(subject, in: call, isOverridden: despiteDeath == true)
     let slot = try view.subject(R4.Slot.self, slot)
     view.note(encounter: encounter, patient: subject)
     try view.take(slot)

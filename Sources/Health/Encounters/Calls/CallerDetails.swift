@@ -85,18 +85,13 @@ struct CallerDetails {
     warn("the patient's number is stored as not verified, because another record may have it")
   }
 
-  /// Returns a warning that lists the submitted details which the existing `record` lacks or contradicts.
+  /// Returns a warning that lists the identifying details which the existing `record` lacks or contradicts.
   func warnings(beside record: R4.Patient, _ id: ResourceID) -> [EncounterWarning] {
-    let labels = ["given name", "family name", "date of birth", "gender", "postcode"]
-    let new =
-      zip(labels, zip(patient.spelled.fields, record.spelled.fields)).filter { _, fields in
-        fields.0.map { Set($0.texts).isDisjoint(with: fields.1?.texts ?? []) } ?? false
-      }.map(\.0) + patient.alerts(missingIn: record).map { "'\($0)'" }
-    guard !new.isEmpty else { return [] }
-    let text =
-      "the patient already has a record, so these details were not stored: \(new.joined(separator: ", ")). "
-      + "Amend the record if they are right"
-    return [EncounterWarning(.factsLeftOut, text, about: ["\(R4.Patient.type)/\(id)"])]
+    let labels = ["given name", "family name", "date of birth", "gender"]
+    let new = zip(labels, zip(patient.spelled.fields, record.spelled.fields)).filter { _, fields in
+      fields.0.map { Set($0.texts).isDisjoint(with: fields.1?.texts ?? []) } ?? false
+    }.map(\.0)
+    return new.isEmpty ? [] : [.keptBeside(new, of: id, in: "the call's")]
   }
 
   private mutating func warn(_ message: String) {

@@ -49,7 +49,7 @@ extension LifeCycles {
     (from: [.inProgress, .triaged, .unknown], event: .close, to: .finished),
     (from: [.planned, .arrived, .inProgress, .triaged, .unknown], event: .cancel, to: .cancelled),
     (
-      from: EncounterStatus.allCases.filter { $0 != .enteredInError }, event: .enterInError, to: .enteredInError
+      from: EncounterStatus.allCases, event: .enterInError, to: .enteredInError
     ),
     (from: [.planned], event: .arrange, to: .planned), (from: [.arrived], event: .arrange, to: .arrived),
     (from: [.inProgress], event: .arrange, to: .inProgress), (from: [.triaged], event: .arrange, to: .triaged),

@@ -5,7 +5,7 @@ import QuartetModel
 /// Marks an encounter as recorded by mistake. It stays stored but is hidden by default, and its status is final.
 ///
 /// Afterwards, its open prescriptions and bookings are cancelled, and its other resources are marked as entered in
-/// error too. Warnings list whatever could not be changed, and retrying the request attempts those again.
+/// error too. Warnings list whatever could not be changed, and marking it again attempts those again.
 public struct MarkEnteredInError: EncounterOperation {
   public static let name = "markEnteredInError"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
@@ -21,6 +21,10 @@ public struct MarkEnteredInError: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let (loaded, status) = try view.encounter(encounter, .enterInError)
+    // If it is marked already, only its resources may be left to withdraw, perhaps by a caller with another role.
+    guard loaded.resource.status != .enteredInError else {
+      return VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version)
+    }
     try view.requireNoOpenWork(encounter)
     if loaded.resource.status?.isTerminal == false { try view.warnOfUnrequestedHelp(loaded) }
     _ = try view.forgetCall(encounter)
@@ -102,7 +106,7 @@ extension EncounterStore {
   /// Cancels the orders of an encounter that was entered in error, and marks what was recorded in it.
   ///
   /// - Returns: warnings about the resources that could not be cancelled or marked.
-  package func withdrawParts(of encounter: ResourceID, as request: Request) async -> [EncounterWarning] {
+  func withdrawParts(of encounter: ResourceID, as request: Request) async -> [EncounterWarning] {
     guard let home = encounter.home else { return [] }
     let damage = CorruptRowLog()
     let reader = CheckReader(reportingDamage { damage.note($0) }, home: home, Deadline(request.deadline))

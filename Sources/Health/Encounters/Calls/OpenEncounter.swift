@@ -142,7 +142,12 @@ public struct ReopenEncounter: EncounterOperation {
     try view.warnOfDroppedTriage(of: old)
     // Remove the old encounter from the repeat caller index, so that one incident counts as one call.
     _ = try view.forgetCall(encounter)
-    return try view.open(draft, of: followed, patient, at: old.resource.service, status: status)
+    let opened = try view.open(draft, of: followed, patient, at: old.resource.service, status: status)
+    if !old.resource.statedAlerts.isEmpty {
+      let pending = old.resource.completing(R4.Patient([])).json
+      try AdditionalPatientDetails(to: followed, pending, from: nil).apply(&view, calls: [opened.encounter.id])
+    }
+    return opened
   }
 }
 

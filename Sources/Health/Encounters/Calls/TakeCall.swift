@@ -4,8 +4,8 @@ import QuartetJSON
 
 /// Opens an encounter for the patient whom the caller describes. Invalid patient details never cause it to fail.
 ///
-/// It uses an existing Patient record if that is a certain match, and otherwise creates one. Warnings list possible
-/// matches and any details that could not be stored.
+/// It uses an existing Patient record if that is a certain match, and otherwise creates one. An existing record gains a
+/// stated death, restriction, address or telephone number. Warnings list possible matches and doubtful details.
 public struct TakeCall: EncounterOperation {
   public static let name = "takeCall"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
@@ -81,7 +81,12 @@ public struct TakeCall: EncounterOperation {
     view.warnings += details.warnings + found.alerts
     let subject: OpenEncounter.Subject = certain.map { .patient($0) } ?? .new(details.patient)
     let status: EncounterStatus = call.status == .planned ? .planned : call.status == .arrived ? .arrived : .inProgress
-    return try OpenEncounter(at: service, for: subject, call, status: status).open(&view, keepsOtherSubject: true)
+    let opened = try OpenEncounter(at: service, for: subject, call, status: status).open(&view, keepsOtherSubject: true)
+    if let certain {
+      try AdditionalPatientDetails(to: certain, details.patient.json, from: nil).apply(
+        &view, calls: [opened.encounter.id])
+    }
+    return opened
   }
 }
 

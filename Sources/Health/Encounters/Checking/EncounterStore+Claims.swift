@@ -16,15 +16,33 @@ extension EncounterStore {
   public func releaseClaim(
     on number: PatientNumber, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> Bool {
-    let code = secrets.code(of: number)
-    let key = Keys.claim(ofNumber: code)
-    let registry = store(of: number.scheme.registry)
+    try await release(RowAddress(number.scheme.registry, Keys.claim(ofNumber: secrets.code(of: number))), timeout) { _, _ in true }
+  }
+
+  /// Releases a number that an active record has had, and has no longer. Returns false if that is not so, or on any error.
+  func releaseIfCorrected(_ address: RowAddress, timeout: Interval) async -> Bool {
+    // A reservation of an unverified number has the form of a source's id, and is never deleted.
+    guard !address.key.isOfSourceID else { return false }
+    let released = try? await release(address, timeout) { claim, owner in
+      // The record of the claim's request shows that its transaction is not still on its way.
+      let keys = [Keys.request(claim.request), Keys.body(R4.Patient.type, owner.id)]
+      guard let rows = try? await store(of: claim.home).get(keys, options: ReadOptions(timeout: timeout)).value else { return false }
+      return owner.type == R4.Patient.type && rows[0] != nil && rows[1]?.json.flatMap { R4.Patient(json: $0) }?.isActive == true
+    }
+    return released == true
+  }
+
+  private func release(
+    _ address: RowAddress, _ timeout: Interval, if isWanted: (ClaimRow, LocalReference) async -> Bool
+  ) async throws(EncounterError) -> Bool {
+    let (key, registry) = (address.key, store(of: address.nation))
     let options = ReadOptions(timeout: timeout)
     let row = try await reading { () async throws(QuartetError) in try await registry.get(key, options: options) }
     guard let found = row.value else { return false }
     guard let claim = found.value.flatMap({ ClaimRow($0.bytes) }), let owner = LocalReference(claim.owner) else {
       throw .damaged("the registration of a number cannot be read")
     }
+    guard await isWanted(claim, owner) else { return false }
     try await fence(key, claim, owner, timeout)
     let freed = try await reading { () async throws(QuartetError) in
       try await registry.transaction(

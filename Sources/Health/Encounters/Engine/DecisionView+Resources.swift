@@ -192,6 +192,12 @@ extension DecisionView {
     return VersionedID(type: Resource.type, id: loaded.id, version: loaded.version + 1)
   }
 
+  /// The name with the version that this transaction writes, if it writes one.
+  func current(_ name: VersionedID) -> VersionedID {
+    guard let written = staged.first(where: { $0.type == name.type && $0.id == name.id }) else { return name }
+    return VersionedID(type: name.type, id: name.id, version: (written.before?.head.version ?? 0) + 1)
+  }
+
   // MARK: The end of a decision
 
   /// Turns what was staged into rows: bodies, heads, history and every index row that changes with them.
@@ -345,7 +351,7 @@ extension DecisionView {
     guard nation == home else { return claim(Claim(nation: nation, key: key, owner: owner, rule: rule)) }
     if let bytes = try row(key) {
       guard let claim = ClaimRow(bytes) else { throw .refused(.damaged("the registration of a number cannot be read")) }
-      guard claim.isOf(owner, at: home) else { throw .refused(.taken(rule, by: claim.owner, in: claim.home)) }
+      guard claim.isOf(owner, at: home) else { throw .refused(.taken(rule, by: claim, at: RowAddress(home, key))) }
     } else {
       put(key, ClaimRow(owner: owner, home: home, request: request.id, at: at).bytes)
     }
@@ -364,6 +370,12 @@ extension IndexEntry {
 }
 
 extension EncounterError {
+  static func taken(_ rule: Int, by claim: ClaimRow, at address: RowAddress) -> EncounterError {
+    var error = taken(rule, by: claim.owner, in: claim.home)
+    error.takenClaim = address
+    return error
+  }
+
   static func taken(_ rule: Int, by owner: String, in home: Nation) -> EncounterError {
     let message =
       rule == 3

@@ -141,10 +141,14 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
         try await store.carryOut(operation, steps, as: request, refusing: refusal, before, reader)
       }
       await steps?.followUp(reader, request, &performed)
+      await copyDetails(after: &performed, request, clock)
       performed.warnings.append(gaps: reader.gaps)
       performed.pendingSteps = []
       return performed
     } catch {
+      if let claim = error.takenClaim, await releaseIfCorrected(claim, timeout: clock.rest / 4) {
+        return try await performUnreported(operation, as: request.within(clock))
+      }
       var next = steps?.fallback(after: error, of: request.within(clock)).map { ($0.operation as? Work, $0.request) }
       if next == nil, let retry = await steps?.recover(from: error, of: request.within(clock), reader) { next = (operation, retry) }
       if case (let lesser?, var retry)? = next {

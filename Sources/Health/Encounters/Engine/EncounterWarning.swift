@@ -58,7 +58,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     /// A patient's alert (deceased or restricted) was added, kept, removed or not carried over, or a call's allergies
     /// were marked as entered in error.
     public static let alertChanged = Code("alert-changed")
-    /// The patient already has a record, and some of the submitted details were not stored. Also used if an imported
+    /// Some submitted details differ from the patient's record, and are kept beside it. Also used if an imported
     /// item stays open because EPS has not confirmed its cancellation.
     public static let factsLeftOut = Code("facts-left-out")
     /// An imported version or a fact on a paper form was skipped, because the stored one is newer.
@@ -124,7 +124,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let relinked = Code("relinked")
     /// A resource or detail was not carried over by a patient link, a transfer or the cancellation of a duplicate call.
     public static let notMoved = Code("not-moved")
-    /// A change has not reached another task of the call.
+    /// A change has not reached another task of the call, or the patient's record.
     public static let notUpdated = Code("not-updated")
     /// The change was also applied to other tasks of the call.
     public static let alsoChanged = Code("also-changed")

@@ -11,6 +11,8 @@ enum PendingStep: Hashable, Sendable {
   case passOn(task: ResourceID)
   /// Synchronise another task of the call.
   case update(task: ResourceID)
+  /// Copy what the request stated about a patient to the record in another nation.
+  case copyDetails(patient: ResourceID)
   /// Look for the help among the ended tasks of these calls.
   case confirm(Help, calls: [ResourceID])
   /// Finish the link of an order's call. The order and the patient are given as `Type/id`. This warning always stays.
@@ -31,7 +33,7 @@ enum PendingStep: Hashable, Sendable {
     switch warning.code {
     case .unfinished: self = .finish(call: first)
     case .notPassedOn: self = .passOn(task: first)
-    case .notUpdated: self = .update(task: first)
+    case .notUpdated: self = names[0].type == R4.Patient.type ? .copyDetails(patient: first) : .update(task: first)
     case .noAmbulance: self = .confirm(.ambulance, calls: calls)
     case .noCallback: self = .confirm(.callback, calls: calls)
     case .noClinician: self = .confirm(.clinician, calls: calls)
@@ -60,6 +62,11 @@ enum PendingStep: Hashable, Sendable {
         "one of the call's tasks may not have been updated, "
         + "because it is in another nation or you lack permission to change it: ring the service that has the task"
       return EncounterWarning(.notUpdated, text, about: ["\(R4.Task.type)/\(task)"])
+    case .copyDetails(let patient):
+      let text: String =
+        "the patient's record is in another nation, and does not have the new details yet: "
+        + "they are kept here, and are copied when that nation answers"
+      return EncounterWarning(.notUpdated, text, about: ["\(R4.Patient.type)/\(patient)"])
     case .confirm(.ambulance, let calls):
       let text: String =
         "the call was triaged as needing an ambulance, but none was open then or requested since: "

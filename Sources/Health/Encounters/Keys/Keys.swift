@@ -96,6 +96,13 @@ package enum Keys {
   /// Which record a source means by an id of its own; in the keyspace of the record.
   static func record(of idCode: String, _ sourceCode: String) -> Key { Key("un/pid/\(idCode)/\(sourceCode)") }
   static func records(of idCode: String) -> KeyRange { KeyRange(prefix: Key("un/pid/\(idCode)/")) }
+  /// Details that wait to be copied to a patient's record in another nation; see ``PendingDetails``.
+  static func pendingDetails(_ patient: ResourceID, _ at: Instant, _ request: Identifier, _ content: Digest) -> Key {
+    Key("un/pid/pending/\(patient)/\(at.sortText)-\(request.hex)-\(content.word0)")
+  }
+  static func pendingDetails(of patient: ResourceID?) -> KeyRange {
+    KeyRange(prefix: Key("un/pid/pending/" + (patient.map { "\($0)/" } ?? "")))
+  }
   /// The claims on patients' numbers, and the mappings of all sources' ids.
   package static let numbersAndSourceIDs = KeyRange(prefix: Key("un/pid/"))
   /// Which resource stands for a prescription; in the keyspace of its registry.

@@ -1,50 +1,189 @@
+package import QuartetBase
 package import QuartetJSON
+import QuartetModel
 
-/// Details from a second source about a patient who already has a record.
-///
-/// A death or restriction is added to the record. Other differing fields are only listed in a warning, because there is
-/// no way to know which source is right.
+/// What a write states about a patient whose record it may not replace. Every such write goes through this type.
 package struct AdditionalPatientDetails: Hashable, Sendable, Encodable {
   package var record: ResourceID
-  /// The Patient resource of the second source.
+  /// The stated Patient resource.
   package var patient: JSONValue
+  /// The system whose copy of the patient this is. What it stated last time is a repeat, and changes nothing. Nil for what
+  /// a caller said, which is always new.
+  var source: String?
+  /// False after the caller turned out to lack permission to change the record.
+  var mayChangeRecord: Bool = true
 
-  package init(to record: ResourceID, _ patient: JSONValue) {
+  private enum CodingKeys: CodingKey { case record, patient }
+
+  package init(to record: ResourceID, _ patient: JSONValue, from source: String?) {
     self.record = record
     self.patient = patient
+    self.source = source
   }
 
-  func apply(_ view: inout DecisionView) throws(DecisionStop) {
-    guard var other = R4.Patient(json: patient) else { return }
-    let loaded = try view.require(R4.Patient.self, record)
-    // Only the death is taken over, so it is judged by the record's date of birth if this source has none.
-    if let born = loaded.resource.json["birthDate"] { other.json.fillMember("birthDate", with: born) }
-    if other.isDeceased, other.hasImpossibleDates(at: view.now), !loaded.resource.isDeceased {
-      let text: String = "the death was not stored, because it is in the future or before the birth: correct it"
-      view.warnings.append(EncounterWarning(.replaced, text, about: [loaded.reference]))
-      other.json.setMember("deceasedDateTime", to: nil)
+  /// Adds the details to the record, or to the one into which that was merged. If the record is in another nation, they
+  /// are kept with the calls and copied later.
+  ///
+  /// - Parameter calls: the request's calls of this patient, which must be in the request's nation.
+  func apply(_ view: inout DecisionView, calls: [ResourceID] = []) throws(DecisionStop) {
+    let (id, known) = try survivor(&view)
+    let stored: R4.Patient = known ?? R4.Patient(unknown: nil)
+    guard let stated = possible(beside: stored, id, &view) else { return }
+    let repeated: [String] =
+      try source.flatMap { source throws(DecisionStop) in try view.lastStated(of: id, by: source) } ?? []
+    var changed: R4.Patient = stored
+    let others: [JSONMember] = changed.add(
+      stated.facts.filter { !repeated.contains(stated.digest(of: $0)) }, of: stated, at: view.at)
+    let news: R4.Patient = changed.news(since: stored)
+    if source != nil { changed.json.keep(R4.Patient(others)) }
+    let isRemembered: Bool = source == nil || repeated == stated.facts.map(stated.digest)
+    if !mayChangeRecord, changed != stored { return try leaveOut(news, of: id, &view) }
+    if known != nil { view.warn(ofAlertsIn: news, id) }
+    if source != nil, known != nil { warn(of: others, beside: stored, id, &view) }
+    for call in calls where source == nil { try view.keep(R4.Patient(others), with: call) }
+    guard id.home != view.home else {
+      if let source, !isRemembered { view.remember(stated, of: id, by: source) }
+      if changed != stored { try view.update(try view.require(R4.Patient.self, id), changed) }
+      return
     }
-    var changed = loaded.resource
-    let gained = changed.takeAlerts(from: other)
-    // Refuse to add an alert to a merged record. Readers use the surviving record, so they would not see it.
-    if !gained.isEmpty, changed.replacedBy != nil {
-      throw .refused(
-        EncounterError(
-          .conflict, "the patient's record has just been merged: run the import again", about: [loaded.reference]))
+    // Earlier statements may still wait to be copied, so only the record's nation can tell a repeat for certain.
+    guard mayChangeRecord, changed != stored || !isRemembered || !stated.alerts(missingIn: stored).isEmpty else {
+      return
     }
-    if !gained.isEmpty { try view.update(loaded, changed) }
-    view.warn(ofGained: gained, record)
-    var known = changed.json
-    known.setMember("active", to: .bool(changed.isActive))
-    let left = (patient.members ?? []).filter { member in
-      !["id", "meta", "text", "link"].contains(member.name) && known[member.name]?.covers(member.value) != true
+    for call in calls { try view.keep(news, with: call) }
+    let details: AdditionalPatientDetails = AdditionalPatientDetails(to: id, stated.json, from: source)
+    let key: Key = Keys.pendingDetails(id, view.now, view.request.id, Digest(of: stated.json.serialized()))
+    PendingDetails(key: key, details: details, calls: calls).store(&view)
+    view.postponeOnce(.copyDetails(patient: id))
+  }
+
+  /// Follows the record's merges. The patient is nil if its nation does not answer.
+  private func survivor(_ view: inout DecisionView) throws(DecisionStop) -> (ResourceID, R4.Patient?) {
+    var (id, nation): (ResourceID, Nation) = (record, view.home)
+    for _ in 0...MergedRecords.countMax {
+      nation = id.home ?? nation
+      id = ResourceID(id.text, at: nation) ?? id
+      let patient: R4.Patient
+      if nation == view.home {
+        patient = try view.require(R4.Patient.self, id).resource
+      } else if case .row(let bytes?) = try view.elsewhere(nation, Keys.body(R4.Patient.type, id), mustAnswer: false),
+        let found = (try? JSONValue(parsing: bytes)).flatMap({ R4.Patient(json: $0) })
+      {
+        patient = found
+      } else {
+        return (id, nil)
+      }
+      guard let next = patient.replacedBy else { return (id, patient) }
+      id = next
     }
-    guard !left.isEmpty else { return }
-    let warning = EncounterWarning(
-      .factsLeftOut,
-      "the patient already exists, so the submitted \(left.map(\.name).joined(separator: ", ")) was not stored: "
-        + "use 'quartet patient amend' to update the record", about: [loaded.reference])
-    if !view.warnings.contains(warning) { view.warnings.append(warning) }
+    throw .refused(.damaged("the patient's chain of merges is too long or circular", ["\(R4.Patient.type)/\(record)"]))
+  }
+
+  /// Returns the stated patient as it would be stored. Its death is judged by the record's date of birth if it has none.
+  private func possible(beside stored: R4.Patient, _ id: ResourceID, _ view: inout DecisionView) -> R4.Patient? {
+    var json: JSONValue = patient.withoutExportMeta
+    if json["deceasedDateTime"] != nil, let born = stored.json["birthDate"] { json.fillMember("birthDate", with: born) }
+    json = view.withPossibleDates(json, besidesThoseOf: stored.json, about: ["\(R4.Patient.type)/\(id)"])
+    return R4.Patient(json: StoredContent(json).json)
+  }
+
+  /// Handles a caller who may not change patients. Its other entries are stored, unless it reports an alert.
+  private func leaveOut(_ news: R4.Patient, of id: ResourceID, _ view: inout DecisionView) throws(DecisionStop) {
+    let text: String =
+      "the patient's record lacks some of these details, and only the role `call-handling` or `records` can add them"
+    let about: [String] = ["\(R4.Patient.type)/\(id)"]
+    guard news.alerts.isEmpty else { throw .refused(EncounterError(.unauthorised, text, about: about)) }
+    view.warnOnce(EncounterWarning(.notUpdated, text))
+  }
+
+  /// For a restricted patient the warning is always given and names no field, so that it confirms no guess.
+  private func warn(of others: [JSONMember], beside stored: R4.Patient, _ id: ResourceID, _ view: inout DecisionView) {
+    let isRestricted: Bool = stored.alerts.contains(.restricted)
+    guard isRestricted || !others.isEmpty else { return }
+    view.warnOnce(.keptBeside(isRestricted ? [] : others.map(\.name), of: id, in: "the record's"))
+  }
+}
+
+extension EncounterStore {
+  /// Returns true if adding the details would write anything, so that a repeated conditional create can stay a read.
+  package func isNews(_ details: AdditionalPatientDetails, beside record: JSONValue, isStale: Bool, timeout: Interval)
+    async throws(EncounterError) -> Bool
+  {
+    guard let stated = R4.Patient(json: StoredContent(details.patient).json), let stored = R4.Patient(json: record),
+      let source = details.source, let home = details.record.home
+    else { return false }
+    var changed: R4.Patient = stored
+    let others: [JSONMember] = changed.add(stated.facts, of: stated, at: clock())
+    guard changed == stored, isStale || others.isEmpty else { return true }
+    guard !isStale else { return false }
+    let key: Key = secrets.keyOfLastStated(of: details.record, by: source)
+    let row: KeyValue? = try await RecordReader(self) { timeout }.rows([key], of: home)[0]
+    return (row?.json?.elements("facts").compactMap(\.string) ?? []) != stated.facts.map(stated.digest)
+  }
+}
+
+extension IndexKeys {
+  func keyOfLastStated(of record: ResourceID, by source: String) -> Key {
+    key(of: SourceID(source: "", type: R4.Patient.type, id: "?stated-of=\(record)&by=\(source)"))
+  }
+}
+
+extension EncounterWarning {
+  /// - Parameter holder: whose extension has the details, in the genitive.
+  static func keptBeside(_ fields: [String], of record: ResourceID, in holder: String) -> EncounterWarning {
+    let list: String = fields.isEmpty ? "" : " (\(fields.joined(separator: ", ")))"
+    let text: String =
+      "details that differ from the patient's record\(list) are kept in \(holder) extension 'stated-details': "
+      + "amend the record if they are right"
+    return EncounterWarning(.factsLeftOut, text, about: ["\(R4.Patient.type)/\(record)"])
+  }
+}
+
+extension DecisionView {
+  /// Returns the digests of the facts that a source last stated about a patient, or nil if none are known.
+  mutating func lastStated(of record: ResourceID, by source: String) throws(DecisionStop) -> [String]? {
+    guard !request.isMinimal,
+      case .row(let bytes?) = try elsewhere(
+        record.home ?? home, secrets.keyOfLastStated(of: record, by: source), mustAnswer: false)
+    else { return nil }
+    return (try? JSONValue(parsing: bytes))?.elements("facts").compactMap(\.string)
+  }
+
+  mutating func remember(_ stated: R4.Patient, of record: ResourceID, by source: String) {
+    guard !request.isMinimal else { return }
+    let members: JSONValue = ["facts": .array(stated.facts.map { .string(stated.digest(of: $0)) })]
+    put(members, at: secrets.keyOfLastStated(of: record, by: source), of: "", for: R4.Patient.type, record)
+  }
+
+  fileprivate mutating func keep(_ details: R4.Patient, with call: ResourceID) throws(DecisionStop) {
+    guard !details.facts.isEmpty, let loaded = try load(R4.Encounter.self, call),
+      loaded.resource.status != .enteredInError,
+      loaded.resource.archiveFile == nil
+    else { return }
+    var changed: R4.Encounter = loaded.resource
+    changed.json.keep(details)
+    if changed != loaded.resource { try update(loaded, changed) }
+  }
+
+  /// Returns true if a version of a patient merely added to the one before it. The record's source may still replace it.
+  mutating func isAddition(_ version: UInt64, of id: ResourceID, by operation: String) throws(DecisionStop) -> Bool {
+    guard version > 1, [StoreResources.name, SaveResources.name, TakeCall.name].contains(operation),
+      let current = try stored(R4.Patient.type, id)
+    else { return false }
+    let keys: [Key] = [version - 1, version].map {
+      $0 == current.head.version ? Keys.body(R4.Patient.type, id) : Keys.oldBody(R4.Patient.type, id, $0)
+    }
+    try need(keys)
+    var versions: [R4.Patient] = []
+    for key in keys {
+      guard let json = try row(key).flatMap({ try? JSONValue(parsing: $0) }), let patient = R4.Patient(json: json)
+      else {
+        return false
+      }
+      versions.append(patient)
+    }
+    return versions[0].json.lastUpdated == versions[1].json.lastUpdated
+      && versions[0].differsOnlyInAdditions(from: versions[1])
   }
 }
 

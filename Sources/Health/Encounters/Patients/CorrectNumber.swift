@@ -3,8 +3,7 @@ import QuartetJSON
 
 /// Corrects a patient's NHS, CHI or H&C number. The new number replaces the record's number of the same scheme.
 ///
-/// If the wrong number was reserved for this patient, it stays reserved until
-/// ``EncounterStore/releaseClaim(on:timeout:)`` frees it.
+/// If the wrong number was reserved for this patient, it is released when another record needs it.
 public struct CorrectNumber: EncounterOperation {
   public static let name = "correctNumber"
   public static let traits: OperationTraits<Self> = OperationTraits(

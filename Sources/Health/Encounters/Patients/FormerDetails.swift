@@ -22,7 +22,8 @@ extension R4.Patient {
     let former = all.filter { !isCurrent($0) }.sorted {
       end(of: $0) > end(of: $1)
     }
-    return present.filter { $0["use"]?.string == use } + present.filter { $0["use"]?.string != use } + former
+    func isPreferred(_ one: JSONValue) -> Bool { one["use"]?.string == use || one["use"] == nil && one.isAdded }
+    return present.filter(isPreferred) + present.filter { !isPreferred($0) } + former
   }
 
   func demographics(_ name: JSONValue?, _ address: JSONValue?) -> Demographics {

@@ -52,15 +52,6 @@ extension R4.Patient {
     [.deceased, .restricted].filter { alerts.contains($0) && !other.alerts.contains($0) }
   }
 
-  /// Returns a warning for each death or restriction that this submitted resource has and the stored `record` lacks.
-  package func warnings(ofAlertsNotIn record: R4.Patient, _ name: VersionedID) -> [EncounterWarning] {
-    alerts(missingIn: record).map { alert in
-      EncounterWarning(
-        .factsLeftOut, "the patient already exists, and the alert '\(alert)' was not stored: amend the record",
-        about: [name.reference])
-    }
-  }
-
   /// Copies a death and a restriction from another record of the same person.
   ///
   /// - Returns: the alerts that this record has gained.
@@ -124,12 +115,12 @@ extension DecisionView {
   mutating func warn(ofAlertsIn patient: R4.Patient, _ id: ResourceID) {
     let about = ["\(R4.Patient.type)/\(id)"]
     if patient.isDeceased {
-      warnings.append(
+      warnOnce(
         EncounterWarning(
           .deceased, "the record says that the patient is deceased: confirm the patient's identity", about: about))
     }
     if patient.alerts.contains(.restricted) {
-      warnings.append(
+      warnOnce(
         EncounterWarning(.restricted, "the record is restricted: do not read out any details", about: about))
     }
     warnings += patient.erasureWarnings(id)
@@ -149,7 +140,13 @@ extension DecisionView {
 
   /// Refuses a prescription or booking for a patient who is recorded as deceased, or only warns if `isOverridden`. If
   /// the patient's nation is unreachable, the operation continues with a warning.
-  mutating func requireAlive(_ patient: ResourceID?, isOverridden: Bool) throws(DecisionStop) {
+  /// - Parameter call: the call for which it is asked. A death that is kept with it counts too.
+  mutating func requireAlive(_ patient: ResourceID?, in call: R4.Encounter? = nil, isOverridden: Bool)
+    throws(DecisionStop)
+  {
+    if let patient, let stated = call?.completing(R4.Patient([])), !stated.alerts.isEmpty {
+      try requireAlive(stated, patient, isOverridden: isOverridden)
+    }
     guard let patient else { return warnUnchecked(nil, because: "the resource has no reference to a patient record") }
     var (id, nation) = (patient, home)
     for _ in 0..<MergedRecords.countMax {
@@ -159,17 +156,18 @@ extension DecisionView {
         id = next
         continue
       }
-      guard isOverridden || !found.patient.isDeceased else {
-        throw .refused(
-          EncounterError(
-            .deceased,
-            "the record says that the patient is deceased: confirm the patient's identity. "
-              + "A death can be recorded in error",
-            about: ["\(R4.Patient.type)/\(id)"]))
-      }
-      return warn(ofAlertsIn: found.patient, id)
+      return try requireAlive(found.patient, id, isOverridden: isOverridden)
     }
     warnUnchecked(patient, because: "the patient's chain of merges is too long or circular")
+  }
+
+  private mutating func requireAlive(_ patient: R4.Patient, _ id: ResourceID, isOverridden: Bool) throws(DecisionStop) {
+    guard isOverridden || !patient.isDeceased else {
+      let text: String =
+        "the record says that the patient is deceased: confirm the patient's identity. A death can be recorded in error"
+      throw .refused(EncounterError(.deceased, text, about: ["\(R4.Patient.type)/\(id)"]))
+    }
+    warn(ofAlertsIn: patient, id)
   }
 
   /// Reads a patient that a resource in `nation` refers to. Adds a warning if the record is missing or corrupt, or may

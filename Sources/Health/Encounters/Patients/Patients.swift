@@ -87,8 +87,7 @@ extension EncounterStore {
     guard let owner = try await claimant(of: number, clock) else { return nil }
     var reader = RecordReader(self) { clock.rest }
     guard let record = try await reader.patient(owner) else { return nil }
-    let (all, now) = (record.resource.allNumbers, record.resource.numbers(at: self.clock()))
-    guard now.contains(where: { $0.number == number }) || !all.contains(where: { $0.number == number }) else { return nil }
+    guard record.resource.numbers(at: self.clock()).contains(where: { $0.number == number }) else { return nil }
     let person = try await reader.person(of: record)
     return person.resource.isActive ? person.id : nil
   }

@@ -42,7 +42,7 @@ public struct IssuePrescription: EncounterOperation {
     guard let subject = loaded.resource.json["subject"] else {
       throw .refused(.damaged("an encounter has no patient", [loaded.reference]))
     }
-    try view.requireAlive(loaded.resource.patient, isOverridden: despiteDeath == true)
+    try view.requireAlive(loaded.resource.patient, in: loaded.resource, isOverridden: despiteDeath == true)
     let registry = IndexEntries.registry(of: form, home: view.home)
     let code = view.secrets.code(ofPrescription: number, system: form.system, registry: registry)
     let before = try view.sharedRow(from: try view.row(Keys.items(ofPrescription: code)))

@@ -52,7 +52,7 @@ extension EncounterWarning {
 extension JSONValue {
   /// Whether the resource is of a type that is about a patient, but leads to none. A Device usually belongs to a
   /// service, and so does not count.
-  fileprivate var isInNoPatientRecord: Bool {
+  var isInNoPatientRecord: Bool {
     guard let type = resourceType, type != "Device", encounterReferred == nil,
       ResourceValidator.defines("subject", in: type) || ResourceValidator.defines("patient", in: type)
     else { return false }

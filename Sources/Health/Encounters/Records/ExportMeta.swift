@@ -17,7 +17,7 @@ extension JSONValue {
     return resource
   }
 
-  var isExported: Bool {
+  package var isExported: Bool {
     self["meta"]?["versionId"] != nil && self["meta"]?.elements("tag").contains(where: \.isHomeTag) == true
   }
 

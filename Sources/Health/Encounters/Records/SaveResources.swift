@@ -63,6 +63,7 @@ package struct SaveResources: EncounterOperation {
   /// True if the request is known to have run before. The lookups for the entries were then skipped, so only the stored
   /// result may be returned.
   package var isKnownRepeat: Bool = false
+  private var mayChangeMatch: Bool = true
 
   private enum CodingKeys: CodingKey { case nation, entries }
 
@@ -121,18 +122,28 @@ package struct SaveResources: EncounterOperation {
       }
     }
     guard patients.count == 1 else { throw .refused(Self.severalPatients) }
+    let source: String = ResourceSender(software: view.request.agent.software).source
     for place in new {
       try view.requireNew(AnyResource(bodies[place]), types[place])
       if case .number(let number) = entries[place].condition, let patient = R4.Patient(json: bodies[place]) {
         try view.reserveNumbers(of: patient, for: names[place].id, condition: number)
+        view.remember(patient, of: names[place].id, by: source)
       }
       let name = names[place].reference
       view.warnings += entries[place].replacedMembers.map { .replaced($0, of: name) }
       if entries[place].hasUnmatchedReference { view.warnings.append(.detached(name)) }
     }
+    for (place, entry) in entries.enumerated() where entry.existing?.type == R4.Patient.type {
+      let calls: [ResourceID] = new.compactMap {
+        types[$0] == R4.Encounter.type ? names[$0].id : bodies[$0].encounterReferred
+      }
+      var details: AdditionalPatientDetails = AdditionalPatientDetails(to: names[place].id, entry.json, from: source)
+      details.mayChangeRecord = mayChangeMatch
+      try details.apply(&view, calls: Set(calls).filter { $0.isAtHome(in: view.home) }.sorted())
+    }
     try view.linkIdentifiers()
     view.note(encounter: view.encounter, patient: patients.first)
-    return Written(names)
+    return Written(names.map(view.current))
   }
 
   private func requireNoneArchived(
@@ -229,7 +240,13 @@ package struct SaveResources: EncounterOperation {
 
 extension SaveResources: StagedOperation {
   func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
-    minimal(request, if: error.code == .unauthorised)
+    guard error.code == .unauthorised, mayChangeMatch, entries.contains(where: { $0.existing?.type == R4.Patient.type })
+    else {
+      return minimal(request, if: error.code == .unauthorised)
+    }
+    var lesser: SaveResources = self
+    lesser.mayChangeMatch = false
+    return (lesser, request)
   }
 
   var recorded: R4.Patient? {

@@ -14,6 +14,7 @@ extension StoreResources {
       let about = "\(staged.type)/\(staged.id)"
       if let before = staged.before { try requireNotReopened(before.body, staged.body, about) }
       try view.requireSameCall(staged)
+      try requirePatient(of: staged, about)
       if let dispense = R4.MedicationDispense(json: staged.body), dispense.json["status"]?.string == "completed" {
         for reference in dispense.json["authorizingPrescription"]?.array ?? [] {
           if let item = reference.referenced(R4.MedicationRequest.type) { try mark(item, by: staged.id, &view) }
@@ -31,6 +32,19 @@ extension StoreResources {
       if let item = R4.MedicationRequest(json: staged.body) { try requireNumberNotIssued(item, about, &view) }
       if let patient = R4.Patient(json: staged.body) { try requireNoMergeCycle(patient, staged.id, &view) }
     }
+  }
+
+  /// Refuses a fact that names a patient, but would be in no record. Calls and requests for help are stored all the same,
+  /// and so are new versions and exports of what is in no record already.
+  private func requirePatient(of staged: Staged, _ about: String) throws(DecisionStop) {
+    let exempt: [String] = [R4.Encounter.type, R4.Task.type, R4.ServiceRequest.type, R4.Appointment.type]
+    guard staged.body.isInNoPatientRecord, !staged.isHidden, !exempt.contains(staged.type), !staged.body.isExported,
+      staged.before?.body.isInNoPatientRecord != true, PatientReference(in: staged.body) != nil
+    else { return }
+    let text: String =
+      "the resource would be in no patient's record: name the patient as Patient/ID or by an NHS, CHI or H&C number, "
+      + "or send the Patient who has its identifier with it"
+    throw .refused(EncounterError(.invalid, text, about: [about], path: "\(staged.type).\(staged.body.patientMember)"))
   }
 
   private func mark(_ id: ResourceID, by dispense: ResourceID, _ view: inout DecisionView) throws(DecisionStop) {

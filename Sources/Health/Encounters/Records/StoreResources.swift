@@ -77,8 +77,9 @@ public struct StoreResources: EncounterOperation {
       try view.need(
         items.flatMap { [Keys.head($0.type, $0.id), Keys.body($0.type, $0.id)] }
           + links.flatMap { [view.secrets.key(of: $0.id), Keys.head($0.id.type, $0.record)] }
-          + (additions ?? []).flatMap {
-            [Keys.head(R4.Patient.type, $0.record), Keys.body(R4.Patient.type, $0.record)]
+          + (additions ?? []).flatMap { addition in
+            [Keys.head(R4.Patient.type, addition.record), Keys.body(R4.Patient.type, addition.record)]
+              + [addition.source.map { view.secrets.keyOfLastStated(of: addition.record, by: $0) }].compactMap(\.self)
           })
     }
     if replaces { try prefetchRequestRecords(&view, of: items) }
@@ -220,13 +221,12 @@ public struct StoreResources: EncounterOperation {
     while head.isImported, let bytes = try view.row(Keys.request(head.request)),
       let record = RequestRecord(bytes, request: head.request, home: view.home)
     {
-      if record.operation == Self.name, type != R4.Patient.type { return true }
-      let stored = record.operation == Self.name ? Written(recorded: record.result, home: view.home)?.resources : nil
-      if stored?.contains(where: { $0.type == type && $0.id == id }) == true { return true }
-      // If one of the operations in `kept` wrote this version of a patient, examine the previous version instead. A new
-      // import preserves changes such as a merge or a corrected number, so they are no reason to refuse it.
-      let kept = [Self.name, MergePatients.name, AnnounceMerge.name, CorrectNumber.name]
-      guard type == R4.Patient.type, kept.contains(record.operation), head.version > 1,
+      let isAddition = type == R4.Patient.type ? try view.isAddition(head.version, of: id, by: record.operation) : false
+      if record.operation == Self.name, !isAddition { return true }
+      // If an addition or one of the operations in `kept` wrote this version of a patient, examine the previous version
+      // instead. A new import preserves changes such as a merge or a corrected number, so they are no reason to refuse it.
+      let kept = [MergePatients.name, AnnounceMerge.name, CorrectNumber.name]
+      guard type == R4.Patient.type, isAddition || kept.contains(record.operation), head.version > 1,
         let earlier = try view.row(Keys.oldHead(type, id, head.version - 1)).flatMap({ ResourceHead($0) })
       else { return false }
       head = earlier
@@ -266,7 +266,14 @@ public struct StoreResources: EncounterOperation {
     if json.isExported, json.withoutExportMeta == StoredContent(before.body).json.withoutExportMeta { return unchanged }
     if replaces, try view.isOlder(json, than: before, unchanged.reference) { return unchanged }
     if let patient = R4.Patient(json: json), let earlier = R4.Patient(json: before.body) {
-      json = view.next(patient, after: earlier, id).json
+      // Only an amendment lifts an alert, and only an export shows the result of one. Many systems send
+      // `deceasedBoolean: false` by default.
+      for alert in earlier.alerts(missingIn: patient) where !json.isExported {
+        let text: String =
+          "the alert '\(alert)' was kept, although this version lacks it: only an amendment can lift it"
+        view.warnings.append(EncounterWarning(.alertChanged, text, about: [unchanged.reference]))
+      }
+      json = view.next(json.isExported ? patient : patient.keepingAdditions(of: earlier), after: earlier, id).json
     }
     guard let next = try nextItem(json, after: before.body, id, &view) else { return unchanged }
     json = next

@@ -41,6 +41,9 @@ extension JSONValue {
       .compactMap { $0["value"]?.string }
   }
 
+  /// Returns nil for no elements, because FHIR allows no empty array.
+  package static func list(_ elements: [JSONValue]) -> JSONValue? { elements.isEmpty ? nil : .array(elements) }
+
   /// A Quantity as text, such as `21 capsules`.
   package var quantityText: String? {
     self["value"]?.number.map { [$0.text, self["unit"]?.string].compactMap(\.self).joined(separator: " ") }

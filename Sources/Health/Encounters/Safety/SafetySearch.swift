@@ -103,6 +103,7 @@ struct SafetySearch<Store: KeyValueStore> {
 
   mutating func run(_ clock: Deadline) async {
     do { try await search(clock) } catch { noteGap(Self.reason(for: error)) }
+    summary.alerts += (call?.statedAlerts ?? []).filter { !summary.alerts.contains($0) }
   }
 
   private static func reason(for error: EncounterError) -> String {

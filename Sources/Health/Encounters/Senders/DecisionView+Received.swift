@@ -11,12 +11,14 @@ extension DecisionView {
   {
     var json: JSONValue = entry.json
     if var patient = R4.Patient(json: json), let earlier = R4.Patient(json: before) {
-      // Keep stored alerts even if the sender denies them. Many systems send `deceasedBoolean: false` by default, and
-      // the alert may have come from another source.
-      for alert in patient.takeAlerts(from: earlier) {
-        let text: String = "the alert '\(alert)' was kept. To remove it, \(ReceiveResources.amendingAdvice)"
-        warnings.append(EncounterWarning(.alertChanged, text, about: [entry.reference]))
+      // A repeat of a death or restriction does not restore what an amendment has lifted.
+      let source: String = ResourceSender(software: request.agent.software).source
+      let repeated: [String] = try lastStated(of: entry.record, by: source) ?? []
+      if repeated != patient.facts.map(patient.digest), !json.isOlder(than: before) {
+        remember(patient, of: entry.record, by: source)
       }
+      patient = patient.without(
+        patient.alerts(missingIn: earlier).filter { repeated.contains(patient.digest(of: .alert($0))) })
       let sentNumbers: Int = patient.numbers.count
       patient.keepNumbers(of: earlier)
       if patient.numbers.count > sentNumbers {
@@ -190,6 +192,11 @@ extension R4.Patient {
 }
 
 extension JSONValue {
+  fileprivate func isOlder(than other: JSONValue) -> Bool {
+    guard let own = lastUpdated, let others = other.lastUpdated else { return false }
+    return own < others
+  }
+
   var isQuartetExtension: Bool { self["url"]?.string?.hasPrefix(Vocabulary.extensionBase) == true }
 
   /// Returns the resource with the `meta.lastUpdated` of `sent`, and without a version number.

@@ -21,6 +21,14 @@ package struct ResourcesBySenderID: Sendable {
     /// True if the resource is stored under the sender's own id, because an import kept that id.
     package var hasSendersID: Bool { isOwn && !record.isMadeHere }
 
+    /// Returns true if this is an imported patient who merely has the id under which a sender puts another person.
+    package func isNamesake(of sent: JSONValue) -> Bool {
+      guard isByStoreID, !record.isMadeHere, let json, json.resourceType == R4.Patient.type,
+        sent["meta"]?["versionId"] == nil
+      else { return false }
+      return PersonIdentity(patient: sent).obstacle(toReplacing: PersonIdentity(patient: json)) != nil
+    }
+
     package init(_ record: ResourceID, isOwn: Bool = false, isByStoreID: Bool = false) {
       self.record = record
       survivor = record

@@ -49,6 +49,7 @@ package struct ReceiveResources: EncounterOperation {
   /// be returned.
   package var entries: [Entry] = []
   package var warnings: [EncounterWarning] = []
+  private var mayChangeKeptPatients: Bool = true
 
   private enum CodingKeys: CodingKey { case sent, sender }
 
@@ -102,16 +103,20 @@ package struct ReceiveResources: EncounterOperation {
       if let json = try body(of: entry, &view) { items.append((entry.type, entry.record, json)) }
     }
     let written: [VersionedID] = try storing.store(items, &view)
+    var kept: [(entry: Entry, stored: JSONValue)] = []
     for entry in entries where entry.action != .create {
       let stored: JSONValue = try view.storedBody(of: entry)
       try view.requireSamePatient(entry, as: stored)
-      if entry.type == R4.Patient.type, !items.contains(where: { $0.type == entry.type && $0.id == entry.record }) {
-        try keep(patient: entry, stored, &view)
+      if entry.type == R4.Patient.type,
+        entry.action == .keep || !items.contains(where: { $0.id == entry.record && $0.type == entry.type })
+      {
+        kept.append((entry, stored))
       }
     }
     for staged in view.staged { try view.check(received: staged) }
+    for (entry, stored) in kept { try keep(patient: entry, stored, &view) }
     try view.linkIdentifiers()
-    return names.map { name in written.first { $0.reference == name.reference } ?? name }
+    return names.map { name in view.current(written.first { $0.reference == name.reference } ?? name) }
   }
 
   /// The patients that the entries are about. The request's audit record stores only the first.
@@ -128,6 +133,9 @@ package struct ReceiveResources: EncounterOperation {
       let nation: Nation = entry.record.home ?? view.home
       rows.append(RowAddress(nation, Keys.head(entry.type, entry.record)))
       if entry.action != .create { rows.append(RowAddress(nation, Keys.body(entry.type, entry.record))) }
+      if entry.action != .create, entry.type == R4.Patient.type, nation == view.home {
+        rows.append(RowAddress(nation, view.secrets.keyOfLastStated(of: entry.record, by: sender.source)))
+      }
       if let name = entry.newName?.name { rows.append(RowAddress(view.home, view.secrets.key(of: name))) }
     }
     try view.needEvidence(rows, mustAnswer: true)
@@ -149,17 +157,14 @@ package struct ReceiveResources: EncounterOperation {
   }
 
   private func keep(patient entry: Entry, _ stored: JSONValue, _ view: inout DecisionView) throws(DecisionStop) {
-    guard let sent = R4.Patient(json: entry.json), let record = R4.Patient(json: stored) else { return }
     guard !view.hasSkippedAsOlder(entry.reference) else { return }
-    // The stored patient is not being replaced, so a death or restriction in the submitted version would be lost. If
-    // the request is a single PUT, refuse it, because standard FHIR clients do not show warnings. In a larger
-    // transaction only warn, because a refusal would block the other entries.
-    if entries.count == 1, entry.isPut, let alert = sent.alerts(missingIn: record).first {
-      let text: String =
-        "the alert '\(alert)' was not stored, because others have written to this record: \(Self.amendingAdvice)"
-      throw .refused(EncounterError(.notOwner, text, about: [entry.reference]))
+    let calls: [ResourceID] = entries.compactMap { other in
+      guard PatientReference(in: other.json)?.record == entry.record else { return nil }
+      return other.type == R4.Encounter.type ? other.record : other.json.encounterReferred
     }
-    view.warnings += sent.warnings(ofAlertsNotIn: record, VersionedID(type: entry.type, id: entry.record, version: 1))
+    var details: AdditionalPatientDetails = AdditionalPatientDetails(to: entry.record, entry.json, from: sender.source)
+    details.mayChangeRecord = mayChangeKeptPatients
+    try details.apply(&view, calls: Set(calls).filter { $0.isAtHome(in: view.home) }.sorted())
     // Map the sender's identifiers to this patient. They are not added to the record, but the sender's later references
     // will use them.
     try view.relink(sender.names(ofIdentifiersIn: entry.json), to: entry.record, stored, of: sender)
@@ -199,17 +204,15 @@ extension ReceiveResources: StagedOperation {
   /// patient's numbers have already been looked up.
   private var replacedPatient: Entry? { entries.first { $0.action == .replace && $0.type == R4.Patient.type } }
 
+  func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
+    guard error.code == .unauthorised, mayChangeKeptPatients,
+      entries.contains(where: { $0.type == R4.Patient.type && $0.action != .create })
+    else { return nil }
+    var lesser: ReceiveResources = self
+    lesser.mayChangeKeptPatients = false
+    return (lesser, request)
+  }
+
   var recorded: R4.Patient? { replacedPatient.flatMap { R4.Patient(json: $0.json) } }
   var amended: ResourceID? { replacedPatient?.record }
-}
-
-extension EncounterWarning {
-  /// Warns that the submitted details did not change the stored patient. The warning does not say which details differ,
-  /// because that would let a caller confirm guesses about a restricted patient.
-  package static func patientKept(_ id: ResourceID) -> EncounterWarning {
-    EncounterWarning(
-      .factsLeftOut,
-      "the patient already has a record, which was not updated with the submitted details. To amend the record, "
-        + ReceiveResources.amendingAdvice, about: ["\(R4.Patient.type)/\(id)"])
-  }
 }

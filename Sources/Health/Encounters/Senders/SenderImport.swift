@@ -26,7 +26,10 @@ package struct SenderImport: Sendable, Encodable {
       // Use `.keep` to forbid any change of patient. `.replace` relies on a check of the encounter that imports skip.
       let entry: ReceiveResources.Entry = ReceiveResources.Entry(.keep, id, json)
       try view.requireSamePatient(entry, as: before.body)
-      if conditionalCreates.contains(entry.reference) { continue }
+      if conditionalCreates.contains(entry.reference) {
+        if type == R4.Patient.type { additions.append(AdditionalPatientDetails(to: id, json, from: sender.source)) }
+        continue
+      }
       if !operation.replaces, before.body.hasSameContent(as: json) { continue }
       try R4.Encounter(json: before.body)?.requireNotArchived()
       try view.require(
@@ -35,7 +38,7 @@ package struct SenderImport: Sendable, Encodable {
       if let next = try view.replacement(of: before, by: entry, from: sender) {
         changed.append((type, id, next))
       } else if type == R4.Patient.type, !view.hasSkippedAsOlder(entry.reference) {
-        additions.append(AdditionalPatientDetails(to: id, json))
+        additions.append(AdditionalPatientDetails(to: id, json, from: sender.source))
       }
     }
     var storing: StoreResources = StoreResources(at: view.home, [], replaces: operation.replaces)

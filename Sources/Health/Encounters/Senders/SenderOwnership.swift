@@ -24,6 +24,7 @@ extension DecisionView {
   /// refused for contradicting them.
   private static let preserved: Set<String> = [
     MergePatients.name, AnnounceMerge.name, CorrectNumber.name, LinkPatient.name, RelinkResource.name,
+    FinishPatientCopy.name,
   ]
   /// Operations that edit the stored version of a resource.
   ///
@@ -49,20 +50,23 @@ extension DecisionView {
       let text: String = "this version was skipped, because it is older than your amendment of the resource"
       warnings.append(EncounterWarning(.olderVersion, text, about: [entry.reference]))
       return Optional.none
+    case .amended(_, let sent?) where entry.type == R4.Patient.type && sent.hasSameContent(as: entry.json):
+      warnings.append(.sentBefore(entry.reference))
+      return Optional.none
+    case .amended(_, let sent) where entry.type == R4.Patient.type:
+      try rememberUnlessKnown(sent, of: entry.record, by: sender)
+      return try version(received: entry, after: before.body)
     case .replaceable where !before.body.operationFields.isEmpty:
       return try visit(entry, after: before, lastSent: before.body, isAlone: isAlone)
     case .replaceable, .amended: return try version(received: entry, after: before.body)
-    // Keep the stored patient and only warn, so that somebody else's correction of the record does not block the rest
-    // of the transaction.
-    case _ where entry.type == R4.Patient.type && entry.expectedVersion == nil:
-      warnings.append(.patientKept(entry.record))
+    // The patient's details are added to the record instead, so that somebody else's correction does not block the request.
+    case .changed(let sent) where entry.type == R4.Patient.type && entry.expectedVersion == nil:
+      try rememberUnlessKnown(sent, of: entry.record, by: sender)
       return Optional.none
+    case _ where entry.type == R4.Patient.type && entry.expectedVersion == nil: return Optional.none
     case .changed(let sent?) where entry.expectedVersion == nil && sent.hasSameContent(as: entry.json),
       .operatedOn(let sent?) where entry.expectedVersion == nil && sent.hasSameContent(as: entry.json):
-      let text: String =
-        "this version was skipped, because it was sent before, "
-        + "and storing it again would undo a later change to the resource"
-      warnings.append(EncounterWarning(.olderVersion, text, about: [entry.reference]))
+      warnings.append(.sentBefore(entry.reference))
       return Optional.none
     case .operatedOn(let sent): return try visit(entry, after: before, lastSent: sent, isAlone: isAlone)
     case .changed: cause = "an operation or another caller has changed it: \(advice)"
@@ -74,6 +78,15 @@ extension DecisionView {
     }
     throw .refused(
       EncounterError(.notOwner, "the resource was not replaced, because \(cause)", about: [entry.reference]))
+  }
+
+  /// Takes the sender's last stored version as its last statement, since creating a patient writes no row for that.
+  private mutating func rememberUnlessKnown(_ sent: JSONValue?, of record: ResourceID, by sender: ResourceSender)
+    throws(DecisionStop)
+  {
+    guard let patient = sent.flatMap({ R4.Patient(json: $0) }), try lastStated(of: record, by: sender.source) == nil
+    else { return }
+    remember(patient, of: record, by: sender.source)
   }
 
   /// Warns if an amendment takes a national number from a patient whom another system sent or registered. That system
@@ -109,11 +122,9 @@ extension DecisionView {
     var amendedAt: Instant?
     for version in (1...current.version).suffix(Int(Self.versionsMax)).reversed() {
       guard let record = try writer(ofVersion: version, type, id, current) else { break }
+      // A mere addition is not the sender's copy, so it must not hide an earlier change by somebody else.
+      if type == R4.Patient.type, try isAddition(version, of: id, by: record.operation) { continue }
       if sender.hasSent(record) || isAdopted && record.operation == StoreResources.name {
-        // An import that merely adds an alert to a patient does not list it as stored. That version is not the sender's
-        // copy, so it must not hide an earlier change by somebody else.
-        let stored: [VersionedID]? = Written(recorded: record.result, home: home)?.resources
-        if type == R4.Patient.type, version > 1, stored?.contains(where: { $0.id == id }) == false { continue }
         guard isChanged || amendedAt != nil else { return .replaceable }
         let sent: JSONValue? = try row(Keys.oldBody(type, id, version)).flatMap { try? JSONValue(parsing: $0) }
         guard !isChanged, let amendedAt else { return isOperatedVisit ? .operatedOn(sent: sent) : .changed(sent: sent) }
@@ -138,6 +149,14 @@ extension DecisionView {
     if version != current.version { head = try row(Keys.oldHead(type, id, version)).flatMap { ResourceHead($0) } }
     guard let request = head?.request, let bytes = try row(Keys.request(request)) else { return nil }
     return RequestRecord(bytes, request: request, home: home)
+  }
+}
+
+extension EncounterWarning {
+  fileprivate static func sentBefore(_ reference: String) -> EncounterWarning {
+    let text: String =
+      "this version was skipped, because it was sent before, and storing it again would undo a later change to the resource"
+    return EncounterWarning(.olderVersion, text, about: [reference])
   }
 }
 

@@ -228,7 +228,7 @@ final class BoardEndpoint: Sendable {
         let begun = Clock.now()
         await view.refresh(service, from: cluster)
         view.others = await others.latest(besides: view.queuedCalls)
-        view.guarded = unrestricted.tasks(among: view.calls)
+        view.guarded = await unrestricted.tasks(among: view.calls, in: cluster)
         await view.addTrouble(of: service.nation, from: troubles)
         state.withLock { [view] state in
           guard !Task.isCancelled else { return }

@@ -292,8 +292,10 @@ struct CallDetailsBuilder: Sendable {
       records.append(patient)
       (next, nation) = (patient.replacedBy, found.name.id.home)
     }
-    guard next == nil, !records.isEmpty else { throw Problem.notFound("the patient's record was not found") }
-    return records
+    guard next == nil, let last = records.popLast() else {
+      throw Problem.notFound("the patient's record was not found")
+    }
+    return records + [R4.Encounter(json: encounter.json)?.completing(last) ?? last]
   }
 
   /// Describes the patient from a chain of merged records. The identity comes from the last record, and telephone
@@ -311,6 +313,8 @@ struct CallDetailsBuilder: Sendable {
       }
     }
     phones += patient.phones.map { ["number": .string($0), "whose": "patient"] }
+    let added: [JSONValue] = (records.last?.addedPhones ?? []).map { ["number": .string($0), "whose": "patient"] }
+    phones = added + phones.filter { !added.contains($0) }
     if let telephone {
       phones =
         [["number": .string(telephone), "whose": "for this call"]] + phones.filter { $0["number"]?.string != telephone }

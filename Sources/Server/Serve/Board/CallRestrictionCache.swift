@@ -3,8 +3,8 @@ import QuartetClient
 import QuartetEncounters
 import Synchronization
 
-/// Caches which calls on a board belong to unrestricted patients. The checks run in the background, so that they never
-/// delay a new call. A call counts as restricted until it has been checked.
+/// Caches which calls on a board belong to unrestricted patients. A call counts as restricted until it has been checked.
+/// A new call gets one brief check before it is shown, and all other checks run in the background.
 final class CallRestrictionCache: Sendable {
   /// The tasks whose calls are restricted, or have not been checked yet.
   struct PossiblyRestrictedTasks: Sendable {
@@ -20,6 +20,8 @@ final class CallRestrictionCache: Sendable {
   private static let checksPerSecondMax: Int = 16
   private static let checkAgeMax: Duration = .seconds(10)
 
+  private static let firstCheckTimeout: Interval = .milliseconds(200)
+
   private let nation: Nation
   private let checks: Mutex<[Access.Subject: RestrictionCheck]> = Mutex([:])
 
@@ -27,10 +29,18 @@ final class CallRestrictionCache: Sendable {
 
   /// Returns the tasks that are not known to be unrestricted, and makes `calls` the set to check in the background.
   /// - Parameter calls: the encounter of each task that the board shows.
-  func tasks(among calls: [String: ResourceID]) -> PossiblyRestrictedTasks {
+  func tasks(among calls: [String: ResourceID], in store: EncounterStore<some KeyValueStore>) async
+    -> PossiblyRestrictedTasks
+  {
     let subjects = calls.mapValues { Access.Subject.encounter($0, near: nation) }
-    return checks.withLock { checks in
+    let new = checks.withLock { checks in
+      let new = Set(subjects.values).subtracting(checks.keys)
       checks = Dictionary(uniqueKeysWithValues: Set(subjects.values).map { ($0, checks[$0] ?? RestrictionCheck()) })
+      return Set(new.prefix(Self.checksPerSecondMax))
+    }
+    let found = await store.restrictions(of: new, timeout: Self.firstCheckTimeout)
+    return checks.withLock { checks in
+      for (subject, restriction) in found where restriction == .unrestricted { checks[subject]?.isUnrestricted = true }
       return PossiblyRestrictedTasks(
         ids: Set(subjects.filter { checks[$1]?.isUnrestricted != true }.keys), nation: nation)
     }

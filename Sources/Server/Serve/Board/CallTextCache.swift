@@ -156,7 +156,7 @@ struct CallTextCache: Sendable {
       let calledBack = Set(calls.filter { callbacks.contains($0.task) }.compactMap(\.encounter))
       async let reading = store.addresses(
         of: encounters.filter { calledBack.contains($0.key) }, in: home, timeout: Self.patience)
-      let patients = await readPatients(of: Array(encounters.values), near: home, from: cluster)
+      let (patients, unanswered) = await readPatients(of: Array(encounters.values), near: home, from: cluster)
       let addresses = await reading
       for call in calls {
         guard let encounter = call.encounter.flatMap({ encounters[$0] }) else { continue }
@@ -167,7 +167,8 @@ struct CallTextCache: Sendable {
         particulars[call.task] = encounter.patient.flatMap { patients[$0] }.flatMap {
           Self.particulars(for: encounter, at: address ?? "the address could not be read", of: $0)
         }
-        if isCurrent, address != nil { itemsRead[call.task] = waiting[call.task] }
+        let isPatientCurrent = encounter.patient.map(unanswered.contains) != true
+        if isCurrent, isPatientCurrent, address != nil { itemsRead[call.task] = waiting[call.task] }
       }
     }
     for (keyspace, reads) in ledger.readsByKeyspace where keyspacesRead.contains(keyspace) {
@@ -175,21 +176,27 @@ struct CallTextCache: Sendable {
     }
   }
 
+  /// - Returns: the patients, and those whose read failed and must be repeated. Another nation's may then be stale.
   private mutating func readPatients(
     of calls: [R4.Encounter], near home: Nation, from cluster: EncounterStore<some KeyValueStore>
   )
-    async -> [ResourceID: StoredVersion]
+    async -> (found: [ResourceID: StoredVersion], unanswered: Set<ResourceID>)
   {
     let ledger = ReadTracker(nil, pins: [:])
     let ids = Set(calls.compactMap { $0.patient.flatMap { ResourceID($0.text, at: home) } })
     var found: [ResourceID: StoredVersion] = [:]
-    for ids in Dictionary(grouping: ids, by: \.home).values {
-      let read = try? await ledger.guarding(cluster.erased).current(
-        ids.map { (R4.Patient.type, $0) }, timeout: Self.patience)
+    var unanswered: Set<ResourceID> = []
+    for (nation, ids) in Dictionary(grouping: ids, by: \.home) {
+      let names = ids.map { (R4.Patient.type, $0) }
+      var read = try? await ledger.guarding(cluster.erased).current(names, timeout: Self.patience)
+      if read == nil { unanswered.formUnion(ids) }
+      if read == nil, nation != home {
+        read = try? await ledger.guarding(cluster.withStaleReads(outside: home)).current(names, timeout: Self.patience)
+      }
       for patient in read ?? [] { found[patient.name.id] = patient }
     }
     telephoneReads.merge(ledger.readsByKeyspace) { _, newest in newest }
-    return found
+    return (found, unanswered)
   }
 
   /// Returns the call's telephone numbers and notes, or nil if the patient is restricted. Also returns nil if the
@@ -197,10 +204,11 @@ struct CallTextCache: Sendable {
   private static func particulars(for call: R4.Encounter, at address: String, of patient: StoredVersion)
     -> ContactAndNotes?
   {
-    guard let alerts = R4.Patient(json: patient.json)?.alerts, !alerts.contains(.restricted), !alerts.contains(.merged),
-      let home = patient.name.id.home
+    guard let record = R4.Patient(json: patient.json).map(call.completing), !record.alerts.contains(.restricted),
+      !record.alerts.contains(.merged), let home = patient.name.id.home
     else { return nil }
-    let known = patient.json.elements("contact").flatMap(\.phones) + patient.json.phones
+    let stored = record.json.elements("contact").flatMap(\.phones) + record.json.phones
+    let known = record.addedPhones + stored.filter { !record.addedPhones.contains($0) }
     return ContactAndNotes(
       telephone: (call.telephone ?? known.joined(separator: ", ")).shortened(to: TextLimit.code),
       notes: call.notes.reversed().map(\.text).joined(separator: "; ").cut(to: complaintLengthMax),

@@ -122,7 +122,7 @@ extension FHIRWriter {
       wish == "representation" ? try? await store.version(name.version, name.type, name.id, timeout: call.timeout) : nil
     var resource = stored?.served
     if let stored, !isNew { resource = await call.disclosing(stored) }
-    let isSkipped: Bool = warnings.contains { $0.code == .olderVersion || !isNew && $0.code == .factsLeftOut }
+    let isSkipped: Bool = warnings.contains { $0.code == .olderVersion }
     let hasOutcome = !warnings.isEmpty || wish == "operationoutcome"
     let response = JSONValue.object(present: [
       "status": isNew ? "201 Created" : "200 OK", "location": .string(name.location), "etag": .string(name.entityTag),
@@ -222,7 +222,7 @@ extension FHIRWriter {
     while true {
       let resolver = try await ReferenceResolver(writer: self, submissions)
       let found = resolver.existing.count { $0 != nil }
-      guard found < submissions.count else {
+      guard found < submissions.count || resolver.hasNews else {
         return SaveResult(existing: resolver.existing, warnings: resolver.warnings)
       }
       // `refusal` is set if the previous attempt failed as a duplicate. Try again only if this lookup found more
@@ -264,7 +264,8 @@ extension FHIRWriter {
     var saving: SaveResources = SaveResources(at: nation, entries)
     saving.isKnownRepeat = true
     let performed = try await perform(saving, as: request)
-    return SaveResult(performed, isNew: submissions.map { _ in true })
+    return submissions.count == 1 && submissions[0].condition != nil
+      ? try await saved(repeated: performed) : SaveResult(performed, isNew: submissions.map { _ in true })
   }
 
   /// Returns the error to report for a create that failed as a duplicate.

@@ -61,6 +61,7 @@ struct FHIRWriter: Sendable {
   private func amended(_ type: String, _ id: ResourceID, by given: JSONValue) async throws -> ResourceID? {
     guard !id.isMadeHere else { return id }
     let matches = try await call.lookUp([call.sender.name(type, id: id.text)])[0].matches
+      .filter { call.request.headers["if-match"] != nil || !$0.isNamesake(of: given) }
     if let match = matches.first, match.hasSendersID, call.request.headers["if-match"] == nil {
       return try await versionRead(in: given, of: match.record) == nil ? nil : match.record
     }
@@ -234,13 +235,8 @@ struct FHIRWriter: Sendable {
     let marking = MarkEnteredInError(try await locate(R4.Encounter.type, id), reason: "deleted over FHIR")
     let request = try await expecting(R4.Encounter.type, marking.encounter).request
     let text = "The encounter is marked as entered in error. Its history is kept."
-    do {
-      let performed = try await perform(marking, as: request)
-      return HTTPResponse.fhir(.ok, .success(text, warnings: performed.warnings)).noting(performed)
-    } catch let error as EncounterError where error.code == .invalidTransition {
-      guard try await store.newest(R4.Encounter.type, id, timeout: call.timeout).isHidden else { throw error }
-      return .fhir(.ok, .success(text, warnings: await store.withdrawParts(of: marking.encounter, as: request)))
-    }
+    let performed = try await perform(marking, as: request)
+    return HTTPResponse.fhir(.ok, .success(text, warnings: performed.warnings)).noting(performed)
   }
 
   /// Reads the written version back for the response. The write is already committed, so a failed read is not an error.

@@ -45,7 +45,7 @@ extension FHIRWriter {
     return try await saved(repeated: perform(operation, as: request))
   }
 
-  private func saved(repeated performed: Performed<Written>) async throws -> SaveResult {
+  func saved(repeated performed: Performed<Written>) async throws -> SaveResult {
     var saved: SaveResult = SaveResult(performed, isNew: performed.result.resources.map { _ in false })
     for (place, name) in saved.names.enumerated() where name.version == 1 && !saved.omitted.contains(place) {
       saved.isNew[place] = try await didCreate(name)
@@ -184,6 +184,8 @@ extension FHIRWriter {
     -> FHIRTransactionEntry
   {
     var entry: FHIRTransactionEntry = given
+    var lookup: ResourcesBySenderID? = lookup
+    if write.ifMatch == nil { lookup?.matches.removeAll { $0.isNamesake(of: write.resource) } }
     entry.match = try lookup?.forWrite(of: write.type, isConditionalCreate: entry.isConditionalCreate).onlyMatch(
       of: write.type)
     entry.isIdentifierOfOperation = entry.match == nil && lookup?.searchResults.isEmpty == false

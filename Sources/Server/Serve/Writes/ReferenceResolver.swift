@@ -25,6 +25,8 @@ struct ReferenceResolver: Sendable {
   /// A cache of the resolved target of each conditional reference.
   private var targets: [String: String] = [:]
   let own: OwnReferences
+  /// Whether the submitted Patient matches a record, and says something that has to be stored.
+  private(set) var hasNews: Bool = false
   /// A cache of the patient's stored resources by type, against which conditions are matched.
   private var records: [String: [Found]] = [:]
   /// True if the submission that is being resolved has a conditional reference whose target may be archived.
@@ -110,10 +112,10 @@ struct ReferenceResolver: Sendable {
         .conflict, "anothers-record",
         "\(record.name.reference) already has this patient number, but \(doubt): check the patient's identity")
     }
-    if let stated = R4.Patient(json: submission.json), let stored = R4.Patient(json: record.json) {
-      warnings = stated.warnings(ofAlertsNotIn: stored, record.name)
-    }
     if isStale { warnings.append(.staleRecord(record.name.id)) }
+    // The server reads what the caller stated last with its own permissions, as it does the caller's own ids.
+    let details = AdditionalPatientDetails(to: record.name.id, submission.json, from: writer.call.sender.source)
+    hasNews = try await writer.call.cluster.isNews(details, beside: record.json, isStale: isStale, timeout: timeout)
     return record
   }
 

@@ -1,4 +1,3 @@
-import Glibc
 import QuartetBase
 import QuartetEncounters
 import QuartetFHIR
@@ -12,12 +11,6 @@ import Testing
 /// `PARITY_SEEDS=FIRST..LAST` draws other facts than the usual ones.
 @Suite("Every entrance that accepts a resource stores, shows and warns of the same")
 struct ParityTests {
-  private static var seeds: ClosedRange<UInt64> {
-    let text = getenv("PARITY_SEEDS").map { String(cString: $0) } ?? (LongRun.isOn ? "1..400" : "1..60")
-    let ends = text.split(separator: "..").compactMap { UInt64($0) }
-    return ends[0]...ends[1]
-  }
-
   private struct Outcome: Equatable {
     var shown: [String]
     var warnings: Set<String>
@@ -27,7 +20,7 @@ struct ParityTests {
   func parity() async throws {
     var accepted: Set<Entrance> = []
     let ids = try await ParityCluster()
-    for seed in Self.seeds {
+    for seed in ParitySeeds.range(usually: 1...60) {
       let fact = SloppyFact(seed: seed, patient: ids.patient, call: ids.call)
       var first: (entrance: Entrance, outcome: Outcome)?
       // The manual's table of differences has a row for what an operation takes from its arguments.

@@ -119,7 +119,7 @@ import Testing
     #expect(warnings(issued) == ["unchecked", "incomplete", "unchecked"])
   }
 
-  @Test("A second source's death and restriction are kept until a source denies them; its other facts are named")
+  @Test("A second source's death and restriction and number stay, whatever the first source sends")
   func secondSource() async throws {
     let first = Made.patient("p", "Ivo", 1)
     func alerts() async throws -> [PatientAlert] {
@@ -131,15 +131,15 @@ import Testing
       "deceasedBoolean": true, "meta": ["security": [label]], "telecom": [["system": "phone", "value": "07700900123"]],
     ]
     let report = try await surgery.take([first.with(more)], from: "trust")
-    #expect(report.warningCodes == ["alert-changed", "alert-changed", "facts-left-out"])
-    let said = report.warned.flatMap(\.lines).joined()
-    #expect(said.contains("telecom") && !said.contains("07700"))
+    #expect(report.warningCodes == ["deceased", "restricted"])
     #expect(try await alerts() == [.deceased, .restricted])
     #expect(try await surgery.take([first.with(["gender": "male"])], replaces: true).refusals == [])
     #expect(try await alerts() == [.deceased, .restricted])
     let denied = try await surgery.take([first.with(["deceasedBoolean": false])], replaces: true)
-    #expect(denied.warningCodes == ["restricted", "alert-changed", "alert-changed"])
-    #expect(try await alerts() == [.restricted])
+    #expect(denied.warningCodes == ["alert-changed", "alert-changed", "restricted"])
+    #expect(try await alerts() == [.deceased, .restricted])
+    let id = try await surgery.store.findPatients(Made.number(1)).patients[0].patient
+    #expect(try await surgery.store.read(R4.Patient.self, id).resource.json.phones == ["07700900123"])
   }
 
   @Test("A patient is found by present and by former details")

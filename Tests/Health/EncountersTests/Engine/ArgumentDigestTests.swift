@@ -113,6 +113,7 @@ import Testing
         one, reason: "why", outcome: coding, start: Ward.morning, end: Ward.now, clinician: "a"),
       RecordDispense.Supply(resource(), by: "FA001", encounter: one, patient: other),
       MutualAid(one, to: provider, reason: "why"), UpdateTask(task: one, priority: urgency),
+      FinishPatientCopy(nation: .wales, key: [1], calls: [one], patient: ["resourceType": "Patient"]),
     ]
   }()
 

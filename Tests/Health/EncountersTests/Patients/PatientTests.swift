@@ -108,16 +108,16 @@ struct PatientTests {
     #expect(try await ward.store.releaseClaim(on: Self.hc) == false)
   }
 
-  @Test("A number amended away stays the record's until it is released")
+  @Test("A number that was amended away passes to the next record that needs it")
   func amended() async throws {
     let ward = Ward()
     let first = try await ward.run(RegisterPatient(at: .england, R4.Patient(Self.nhs, isVerified: true)))
     try await ward.run(ward.amending(first.id, to: R4.Patient(Self.nhs, isVerified: true, Demographics(given: "Elowen"))))
     try await ward.run(ward.amending(first.id, to: R4.Patient(Demographics(given: "Elowen"))))
     let second = RegisterPatient(at: .wales, R4.Patient(Self.nhs, isVerified: true))
-    #expect(try await ward.refusal(of: second).code == .duplicate)
-    #expect(try await ward.store.releaseClaim(on: Self.nhs))
-    try await ward.run(second)
+    #expect(try await ward.store.holder(of: Self.nhs) == nil)
+    let owner = try await ward.run(second)
+    #expect(try await ward.store.holder(of: Self.nhs) == owner.id)
     #expect(try await ward.store.check().faultCount == 0)
   }
 

@@ -30,7 +30,7 @@ struct LifeCycleTests {
       ],
       .onLeave: [.comeBack: .inProgress, .enterInError: .enteredInError, .arrange: .onLeave],
       .finished: [.enterInError: .enteredInError], .cancelled: [.enterInError: .enteredInError],
-      .unknown: [.close: .finished, .cancel: .cancelled, .enterInError: .enteredInError], .enteredInError: [:],
+      .unknown: [.close: .finished, .cancel: .cancelled, .enterInError: .enteredInError], .enteredInError: [.enterInError: .enteredInError],
     ]
     for state in EncounterStatus.allCases {
       for event in EncounterEvent.allCases {

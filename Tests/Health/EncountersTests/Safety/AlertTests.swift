@@ -64,12 +64,38 @@ struct AlertTests {
     let (old, new) = (try await ward.register(with: .dead), try await ward.register())
     try await ward.run(MergePatients(old, into: new))
     var adding = StoreResources(at: .england, [])
-    adding.additions = [AdditionalPatientDetails(to: old, nobody.with(.restricted).json)]
-    #expect(try await ward.refusal(of: adding).code == .conflict)
+    adding.additions = [AdditionalPatientDetails(to: old, nobody.with(.restricted).json, from: "feed")]
+    try await ward.run(adding)
+    #expect(try await ward.store.read(R4.Patient.self, new).resource.alerts == [.deceased, .restricted])
     try await ward.run(ward.amending(new, to: nobody.with(["deceasedBoolean": false])))
     #expect(try await ward.store.check().faults == [])
     try await ward.run(ward.amending(new, to: nobody))
     #expect(try await ward.store.check().faults.map(\.rule) == [18])
+  }
+
+  @Test("Alerts for a nation that takes no write apply to the call at once, and reach the record later")
+  func keptWithCall() async throws {
+    let known = R4.Patient(
+      try PatientNumber("9434765919"), isVerified: true, Demographics(given: "Ada", birthDate: "1961-04-02"))
+    let patient = try await ward.run(RegisterPatient(at: .wales, known)).id
+    ward.keyspace(.wales).intercept { if case .write = $0 { .refused } else { .normal } }
+    let taking = TakeCall(
+      at: service(.england, "X26"), about: known.with(.dead).with(.restricted), R4.Encounter(.virtual))
+    let taken = try await ward.store.perform(taking, as: ward.request())
+    let subject: Access.Subject = .encounter(taken.result.encounter.id, near: .england)
+    #expect(taken.result.patient == patient && taken.warnings.map(\.code).contains(.notUpdated))
+    #expect(await ward.store.restrictions(of: [subject], timeout: .seconds(600))[subject] == .restricted(by: [patient]))
+    #expect(try await ward.refusal(of: ward.prescribing(for: taken.result.encounter.id)).code == .deceased)
+
+    ward.keyspace(.wales).intercept(nil)
+    for copied in [1, 0] {
+      #expect(
+        await ward.store.copyPendingDetails(in: .england, by: ward.request().agent, timeout: .seconds(600)).copied
+          == copied)
+    }
+    #expect(try await ward.store.read(R4.Patient.self, patient).resource.alerts == [.deceased, .restricted])
+    #expect(try await ward.encounter(taken.result.encounter.id).statedAlerts == [])
+    #expect(try await ward.store.check().faults == [])
   }
 
   @Test(

@@ -126,20 +126,7 @@ extension EncounterDesk {
   fileprivate func enterInError() async throws -> ExitCode {
     let reason = try need("--reason", "why the encounter should never have been recorded")
     let marking = MarkEnteredInError(try await subject(R4.Encounter.type, "ENCOUNTER"), reason: reason)
-    let done = try await perform { (request) async throws(EncounterError) in
-      do throws(EncounterError) {
-        return try await store.perform(marking, as: request)
-      } catch {
-        guard error.code == .invalidTransition else { throw error }
-        // It is marked already, so only its resources may be left to withdraw.
-        let call = try await store.read(
-          R4.Encounter.self, marking.encounter, includingHidden: true, timeout: request.deadline)
-        let version = VersionedID(type: R4.Encounter.type, id: call.id, version: call.version)
-        var repeated = Performed(version, nation: call.nation, revision: nil, isRepeat: true)
-        repeated.warnings = await store.withdrawParts(of: marking.encounter, as: request)
-        return repeated
-      }
-    }
+    let done = try await perform(marking)
     report(done, DeskAnswer("encounter", done.result, "marked as entered in error; the encounter is kept but hidden"))
     return done.exit
   }

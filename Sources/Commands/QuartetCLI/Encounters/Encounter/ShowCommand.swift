@@ -50,7 +50,8 @@ extension EncounterDesk {
           return try await store.everything(of: id, without: withheld, timeout: timeout)
         }
       }
-      let alerts = try await alerts(of: parts.value, timeout)
+      let recorded = try await alerts(of: parts.value, timeout)
+      let alerts = recorded + found.resource.statedAlerts.filter { !recorded.contains($0) }
       if invocation.isJSON { printJSON(found, parts, alerts, withheld) } else { printPage(found, parts.value, alerts) }
       if !invocation.isJSON { show(found.resource.archiveWarnings) }
       if !withheld.isEmpty {

@@ -42,7 +42,9 @@ extension RecordReader {
   ) async throws(EncounterError) -> (records: [RelatedPatient], overlooked: [ResourceID]) {
     var identity = PersonIdentity(patient: patient.json, at: store.clock())
     for record in merged { identity.add(record.identity) }
-    let described = [patient] + merged.filter(\.identity.isKnown).prefix(4).map(\.resource)
+    // Search by the record's own addresses too, so that adding others cannot hide a restricted record.
+    let original = [patient.withoutAdditions].filter { $0.addresses != patient.addresses }
+    let described = [patient] + original + merged.filter(\.identity.isKnown).prefix(4).map(\.resource)
     let searches = described.map { RelationSearch($0, store.secrets, at: store.clock()) }
     _ = try await rows(searches.flatMap(\.ranges))
     let holders = try await rows(searches.flatMap(\.numberRanges)).compactMap { nation, row in
