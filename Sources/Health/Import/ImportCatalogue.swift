@@ -61,6 +61,8 @@ struct ImportCatalogue {
     var mergedRecord: ResourceID?
     /// True if the cluster already has this resource's content, so that it need not be written.
     var isSettled = false
+    /// True for a sender's patient whose national number has been corrected in the record. It must not replace that.
+    var hasFormerNumber = false
     /// True if this prescription item's number and its id lead to different stored resources. The number decides which
     /// one is updated, and the import stores no new mapping for the id.
     var isIDTaken = false

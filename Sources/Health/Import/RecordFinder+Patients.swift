@@ -16,6 +16,12 @@ extension RecordFinder {
   ) async throws(ImportError) {
     guard let person = identity(node) else { return }
     if let same = recordOfSamePerson(node, known) { return try await take(node, same) }
+    if let corrected = known.first(where: { hasCorrectedNumber($0, of: person) }) {
+      catalogue.nodes[node].hasFormerNumber = true
+      try await take(node, corrected)
+      catalogue.nodes[node].isLinked = true
+      return
+    }
     // No stored record with this id is the same person. Reject the imported patient if storing them would overwrite
     // somebody else's record. That can happen in two ways. An earlier import may have mapped the id to that record
     // (`isMapped`). Or the patient must keep their id, as in a file imported without `--source`, and that id is taken
@@ -53,13 +59,22 @@ extension RecordFinder {
       return refuse(
         node, "anotherPerson",
         "this patient has the same patient number as \(place ?? "Patient/\(other.record)"), but \(doubt): "
-          + "correct the record that is wrong"
+          + "correct the record that is wrong. If the patient has two names, send both"
       )
     }
     if let other = others.first(where: { !isExported(node) || $0.identity.isActive && person.isActive }) {
       sharing.append((node, other.record))
     }
     assignNewRecord(node, isFree: known.isEmpty)
+  }
+
+  /// True if a sender still has the number with which its patient's record began, and which has since been corrected.
+  private func hasCorrectedNumber(_ known: CandidateRecord, of person: PersonIdentity) -> Bool {
+    let (first, current) = (
+      PersonIdentity(patient: known.stored.first, at: now), PersonIdentity(patient: known.stored.body, at: now)
+    )
+    return catalogue.sender != nil && known.isMeant && person.isCertainly(first)
+      && person.difference(from: current) == .number
   }
 
   /// A stored or imported patient who shares an NHS, CHI or H&C number with the patient being matched.
@@ -131,7 +146,9 @@ extension RecordFinder {
   mutating func registerPatientNumbers(_ node: Int) {
     // Remember this patient's numbers, so that later patients in the import can be matched to them. Skip a patient who
     // was replaced or merged, because their details may differ from those of the surviving record.
-    guard let person = identity(node), successor(of: node) == nil, catalogue.nodes[node].mergedRecord == nil else {
+    guard let person = identity(node), successor(of: node) == nil, catalogue.nodes[node].mergedRecord == nil,
+      !catalogue.nodes[node].hasFormerNumber
+    else {
       return
     }
     for number in person.numbers where holders[number] == nil { holders[number] = node }

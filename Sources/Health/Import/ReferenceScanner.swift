@@ -89,6 +89,8 @@ package enum ReferenceScanner {
     switch value {
     case .array(let elements): for element in elements { gather(element, into: &found) }
     case .object(let members):
+      // An embedded Bundle is unpacked, and its references belong to its own entries.
+      guard value["resourceType"] != "Bundle" else { return }
       if value["reference"]?.string != nil { found.append((.other, value)) }
       for member in members where member.name != "reference" { gather(member.value, into: &found) }
     case .null, .bool, .number, .string: break

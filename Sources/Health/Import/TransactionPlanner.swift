@@ -88,15 +88,16 @@ package struct TransactionPlanner<Store: KeyValueStore> {
         case "anothersRecord" where entries[node].match.map { !$0.isOwn && !$0.isByStoreID } == true:
           (
             .anothersRecord,
-            "your id leads to a shared record, which seems to be another person's. If you chose the wrong person, send "
-              + "this patient under a new id, and move your visits with $linkPatient"
+            "your id leads to a shared record, which seems to be another person's. If only the national number differs, "
+              + "send the record's, or correct it with $correctNumber. If you chose the wrong person, send this patient "
+              + "under a new id, and move your visits with $linkPatient"
           )
         case "anothersRecord":
           (
             .anothersRecord,
-            "the stored patient seems to be another person, so you may have reused an id: send this patient under a new "
-              + "id. Only if it is certainly the same person, use $correctNumber for a wrong number, or correct the name "
-              + "and the date of birth in two requests"
+            "the stored patient seems to be another person: read the record. If only the national number differs, send "
+              + "the record's, or correct it with $correctNumber. Correct a name and a date of birth in two requests. If "
+              + "you have reused an id, send this patient under a new id"
           )
         case "anotherPerson": (.anothersRecord, issue.reason)
         default: (.invalid, issue.reason)
@@ -167,6 +168,10 @@ package struct TransactionPlanner<Store: KeyValueStore> {
         let text: String = "an operation made another record with this identifier: search by it, and use $mergePatients"
         operation.warnings.append(EncounterWarning(.possibleRecord, text, about: [entry.reference]))
       }
+      if links.catalogue.nodes[node].hasFormerNumber {
+        let text: String = "the patient's national number has been corrected: read the record, and take its number over"
+        operation.warnings.append(EncounterWarning(.contradiction, text, about: [entry.reference]))
+      }
       entry.isPut = given.replaces
       if given.match == nil { entry.newName = given.name.map { ($0, given.seen) } }
       entry.expectedVersion = given.expectedVersion
@@ -211,7 +216,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
   private func action(of node: Int) -> ReceiveResources.Entry.Action {
     let entry: FHIRTransactionEntry = entries[node]
     guard links.catalogue.nodes[node].isThere else { return .create }
-    guard !entry.isConditionalCreate else { return .keep }
+    guard !entry.isConditionalCreate, !links.catalogue.nodes[node].hasFormerNumber else { return .keep }
     guard entry.type == R4.Patient.type, entry.expectedVersion == nil else { return .replace }
     // The patient has a record, but it was not found by one of the sender's own ids. Replace it only for a conditional
     // PUT by NHS, CHI or H&C number, which has no `name`. `ReceiveResources` checks later whether the sender is allowed

@@ -123,6 +123,7 @@ extension RequestContext {
   }
 
   private static func advice(onChanging type: String) -> String {
+    guard type != "Bundle" else { return ". POST a Bundle's entries as a transaction, or use 'quartet fhir import'" }
     let routes = FHIROperation.all.filter { $0.type == type || $0.creates.contains(type) }.map(\.route)
     return routes.isEmpty ? "" : ". These operations change a \(type): \(routes.joined(separator: ", "))"
   }

@@ -69,7 +69,8 @@ extension EncounterDesk {
       return "'quartet dispatch units NATION/ODS' shows which unit is on which task"
     }
     if failure.code == EncounterError.Code.invariant.name, name == "allocate" {
-      return "'quartet dispatch units NATION/ODS' lists the busy units. To divert one, use 'quartet dispatch reject'"
+      return
+        "'quartet dispatch units NATION/ODS' lists the busy units. To divert one, use 'quartet dispatch reject'. Enter a finished job from paper once the unit is clear"
     }
     if failure.resources.contains(where: { $0.hasPrefix("\(R4.Task.type)/") }), group == "encounter",
       ["close", "cancel", "entered-in-error"].contains(name)

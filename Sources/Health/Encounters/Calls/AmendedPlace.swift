@@ -43,7 +43,7 @@ extension DecisionView {
 
   private mutating func keep(_ known: R4.Location, of call: Loaded<R4.Encounter>) -> (R4.Location, Bool) {
     let text: String =
-      "the address in this request was ignored, because it has since been corrected on the call. "
+      "the address in this request was ignored, because it has been corrected on the call, or has another postcode there. "
       + "If the patient is at the address you gave, amend the call"
     warnings.append(EncounterWarning(.addressKept, text, about: [call.reference]))
     return (known, true)

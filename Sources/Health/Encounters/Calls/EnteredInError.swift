@@ -28,6 +28,7 @@ public struct MarkEnteredInError: EncounterOperation {
     try view.requireNoOpenWork(encounter)
     if loaded.resource.status?.isTerminal == false { try view.warnOfUnrequestedHelp(loaded) }
     _ = try view.forgetCall(encounter)
+    _ = try view.withdrawAddition(of: loaded.resource)
     var changed = loaded.resource
     changed.setReason(reason)
     changed.setStatus(status, at: view.at)
@@ -36,6 +37,11 @@ public struct MarkEnteredInError: EncounterOperation {
 }
 
 extension MarkEnteredInError: StagedOperation {
+  /// A caller who may not change patients still withdraws the call.
+  func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
+    minimal(request, if: error.code == .unauthorised)
+  }
+
   func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<VersionedID>)
     async
   {

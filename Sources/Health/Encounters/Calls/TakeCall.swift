@@ -135,7 +135,9 @@ extension TakeCall: StagedOperation {
     let related = try await reader.related(to: untraced.patient).records
     let usable = related.filter { $0.isCertain && $0.record.identity.isActive }.map(\.record)
     let chosen = usable.first { !$0.identity.verified.isEmpty } ?? usable.first
-    let others = related.filter { $0.record.key != chosen?.key }
+    let others = related.filter {
+      $0.record.key != chosen?.key && chosen?.identity.hasDifferentVerifiedNumber(from: $0.record.identity) != true
+    }
     let identity = PersonIdentity(patient: patient.json)
     return PatientSearchOutcome(
       certain: chosen?.id, others: others.map(\.record.id),

@@ -74,7 +74,8 @@ extension DecisionView {
     {
       throw .refused(
         EncounterError(
-          .invalidTransition, "\(lead) is already the task's lead unit: allocate any additional unit as support",
+          .invalidTransition,
+          "\(lead) is already the task's lead unit: allocate any additional unit as support, or first reject the task for that unit",
           about: [loaded.reference]))
     }
     return (loaded, try next(LifeCycles.dispatch, loaded.resource.status, event, of: loaded.reference))

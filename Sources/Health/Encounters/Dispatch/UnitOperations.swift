@@ -155,7 +155,7 @@ public struct UpdateUnitStatus: EncounterOperation {
         .invalidTransition,
         "cannot set the unit's status to '\(status.rawValue)': "
           + "it is already '\(before.rawValue)', and can only move forward. "
-          + "To enter a missed status, give the time at which it happened",
+          + "To enter a missed status, give the time at which it happened. If the last status was wrong, reject the task for this unit and allocate it again",
         about: [about]))
   }
 }

@@ -3,7 +3,7 @@
 ///
 /// The Patient record that was created with the call (the placeholder) is normally merged into the patient's record. It
 /// stays separate if merging is unsafe: for example, if it has a verified number, if its details contradict the
-/// patient's, or if its alerts would have to move to another nation. If an earlier link merged it elsewhere, that merge
+/// patient's, or if its alerts are still to be copied to another nation. The patient's record gains the death, restriction, address and telephone number that the call stated. If an earlier link merged it elsewhere, that merge
 /// is undone first. Afterwards the call's resources are updated, as with ``FinishLink``.
 public struct LinkPatient: EncounterOperation {
   public static let name = "linkPatient"
@@ -41,9 +41,12 @@ public struct LinkPatient: EncounterOperation {
     try view.requireNothingNewer(in: loaded, "patient") { $0.patient }
     let takenBack = try view.unmergeCallerRecord(of: loaded)
     let earlier = takenBack.flatMap { $0 == patient ? nil : $0 } ?? loaded.resource.patient
+    let withdrawn = try view.withdrawAddition(of: loaded.resource)
     var identified = try view.activePatient(patient)
     let since = try view.forgetCall(encounter)
     var placeholder = try placeholder(earlier, &view, of: loaded, for: identified)
+    var said = placeholder?.resource.news(since: R4.Patient([])) ?? R4.Patient([])
+    if let withdrawn { said.add(withdrawn.facts, of: withdrawn, at: view.at) }
     // Copy the alerts (death or restriction) of the call's placeholder record to the patient's record. Write a new
     // version even if the patient already has those alerts. They may have come from linking another call, and undoing
     // that link would remove them unless the record has a newer version.
@@ -52,13 +55,13 @@ public struct LinkPatient: EncounterOperation {
         view.warn(ofGained: identified.takeAlerts(from: alerting), patient)
         try view.update(try view.require(R4.Patient.self, patient), identified)
       } else {
-        // Leave the placeholder unmerged, because only an explicit merge can carry its alerts to another nation.
+        // Leave the placeholder unmerged, because its alerts reach the other nation only after this transaction.
         placeholder = nil
       }
     }
     view.warn(ofAlertsIn: identified, patient)
     if let earlier, let record = try view.load(R4.Patient.self, earlier) {
-      try warn(of: record, isMerged: placeholder != nil, beside: identified, &view)
+      try warn(of: record, isMerged: placeholder != nil, beside: identified, carried: said.alerts, &view)
     }
     let verdict = try view.recordCall(
       of: identified, patient, by: encounter, since: since ?? loaded.resource.start ?? view.at)
@@ -68,6 +71,7 @@ public struct LinkPatient: EncounterOperation {
     if since == nil, loaded.resource.status?.isTerminal == true { _ = try view.forgetCall(encounter) }
     var changed = loaded.resource
     changed.setPatient(patient)
+    changed.forgetAddition()
     changed.json.setExtension(Self.reasonURL, "valueString", .text(reason?.unlessBlank))
     if let earlier, placeholder == nil, try opening(&view, with: earlier) == encounter {
       changed.setCallerRecord(earlier)
@@ -102,6 +106,9 @@ public struct LinkPatient: EncounterOperation {
         try view.update(try view.require(R4.Patient.self, patient), known)
       }
     }
+    if !said.facts.isEmpty {
+      try AdditionalPatientDetails(to: patient, said.json, from: nil).apply(&view, calls: [encounter])
+    }
     view.note(encounter: encounter, patient: patient)
     view.postpone(.finish(call: encounter))
     return Opened(encounter: version, patient: patient, repeatCaller: verdict)
@@ -131,7 +138,8 @@ public struct LinkPatient: EncounterOperation {
   /// gave a reason for the link and the previous record was not created for this call. The user is then correcting a
   /// wrong choice of patient, so the two records are expected to differ.
   private func warn(
-    of earlier: Loaded<R4.Patient>, isMerged: Bool, beside identified: R4.Patient, _ view: inout DecisionView
+    of earlier: Loaded<R4.Patient>, isMerged: Bool, beside identified: R4.Patient, carried: [PatientAlert],
+    _ view: inout DecisionView
   )
     throws(DecisionStop)
   {
@@ -146,7 +154,7 @@ public struct LinkPatient: EncounterOperation {
             + "merge the two only if they describe the same person",
           about: [earlier.reference]))
     }
-    for alert in earlier.resource.alerts(missingIn: identified) {
+    for alert in earlier.resource.alerts(missingIn: identified) where !carried.contains(alert) {
       view.warnings.append(
         EncounterWarning(
           .alertChanged,

@@ -29,20 +29,36 @@ package struct AdditionalPatientDetails: Hashable, Sendable, Encodable {
     let (id, known) = try survivor(&view)
     let stored: R4.Patient = known ?? R4.Patient(unknown: nil)
     guard let stated = possible(beside: stored, id, &view) else { return }
-    let repeated: [String] =
-      try source.flatMap { source throws(DecisionStop) in try view.lastStated(of: id, by: source) } ?? []
+    let last: LastStatement? = try source.flatMap { source throws(DecisionStop) in
+      try view.lastStated(of: id, by: source)
+    }
+    let reference: String = "\(R4.Patient.type)/\(id)"
+    try view.requirePossibleTime(of: source == nil ? [:] : stated.json)
+    guard try !view.isOlder(stated.json.lastUpdated, than: last?.time, reference) else { return }
+    let repeated: [String] = last?.facts ?? []
+    let fresh: [R4.Patient.Fact] = stated.facts.filter { !repeated.contains(stated.digest(of: $0)) }
     var changed: R4.Patient = stored
     let others: [JSONMember] = changed.add(
-      stated.facts.filter { !repeated.contains(stated.digest(of: $0)) }, of: stated, at: view.at)
+      fresh, of: stated,
+      at: min(stated.json.lastUpdated ?? view.at, view.at),
+      try recency(of: stated, beside: stored, id, isFirst: source != nil && last == nil, &view))
     let news: R4.Patient = changed.news(since: stored)
     if source != nil { changed.json.keep(R4.Patient(others)) }
     let isRemembered: Bool = source == nil || repeated == stated.facts.map(stated.digest)
     if !mayChangeRecord, changed != stored { return try leaveOut(news, of: id, &view) }
     if known != nil { view.warn(ofAlertsIn: news, id) }
     if source != nil, known != nil { warn(of: others, beside: stored, id, &view) }
-    for call in calls where source == nil { try view.keep(R4.Patient(others), with: call) }
+    for alert in stored.alerts(missingIn: stated) where repeated.contains(where: { $0.hasPrefix(alert.name) }) {
+      view.warnOnce(.kept(alert, of: reference))
+    }
+    for call in calls where source == nil {
+      try view.change(call) {
+        $0.json.keep(R4.Patient(others))
+        $0.noteAddition(news, to: id)
+      }
+    }
     guard id.home != view.home else {
-      if let source, !isRemembered { view.remember(stated, of: id, by: source) }
+      if let source { try view.remember(stated, of: id, by: source) }
       if changed != stored { try view.update(try view.require(R4.Patient.self, id), changed) }
       return
     }
@@ -50,16 +66,34 @@ package struct AdditionalPatientDetails: Hashable, Sendable, Encodable {
     guard mayChangeRecord, changed != stored || !isRemembered || !stated.alerts(missingIn: stored).isEmpty else {
       return
     }
-    for call in calls { try view.keep(news, with: call) }
+    var shown: R4.Patient = news
+    // A number that only moves to the front is no news to the record, but the call must show it first too.
+    for case .element(let member, let element) in fresh where changed.json[member]?[0] != stored.json[member]?[0] {
+      shown.add([.element(member: member, element)], of: stated, at: view.at)
+    }
+    for call in calls { try view.change(call) { $0.json.keep(shown) } }
     let details: AdditionalPatientDetails = AdditionalPatientDetails(to: id, stated.json, from: source)
     let key: Key = Keys.pendingDetails(id, view.now, view.request.id, Digest(of: stated.json.serialized()))
     PendingDetails(key: key, details: details, calls: calls).store(&view)
     view.postponeOnce(.copyDetails(patient: id))
   }
 
+  /// - Parameter isFirst: whether nothing shows what the source stated before.
+  private func recency(
+    of stated: R4.Patient, beside stored: R4.Patient, _ id: ResourceID, isFirst: Bool, _ view: inout DecisionView
+  ) throws(DecisionStop) -> R4.Patient.Recency {
+    guard isFirst else { return .latest }
+    guard let time = stated.json.lastUpdated else { return .unknown }
+    let written: Instant? = id.home == view.home ? try view.stored(R4.Patient.type, id)?.head.at : nil
+    let recorded: Instant? = [stored.json.lastUpdated ?? written, stored.lastAdded].compactMap(\.self).max()
+    // Times from two systems show which is older only if they are far apart.
+    return recorded.map { $0.seconds(since: time) > 86_400 } == true ? .outdated : .unknown
+  }
+
   /// Follows the record's merges. The patient is nil if its nation does not answer.
   private func survivor(_ view: inout DecisionView) throws(DecisionStop) -> (ResourceID, R4.Patient?) {
-    var (id, nation): (ResourceID, Nation) = (record, view.home)
+    var id: ResourceID = record
+    var nation: Nation = if let home = record.home { home } else { try view.home(of: R4.Patient.type, record) }
     for _ in 0...MergedRecords.countMax {
       nation = id.home ?? nation
       id = ResourceID(id.text, at: nation) ?? id
@@ -81,7 +115,7 @@ package struct AdditionalPatientDetails: Hashable, Sendable, Encodable {
 
   /// Returns the stated patient as it would be stored. Its death is judged by the record's date of birth if it has none.
   private func possible(beside stored: R4.Patient, _ id: ResourceID, _ view: inout DecisionView) -> R4.Patient? {
-    var json: JSONValue = patient.withoutExportMeta
+    var json: JSONValue = patient
     if json["deceasedDateTime"] != nil, let born = stored.json["birthDate"] { json.fillMember("birthDate", with: born) }
     json = view.withPossibleDates(json, besidesThoseOf: stored.json, about: ["\(R4.Patient.type)/\(id)"])
     return R4.Patient(json: StoredContent(json).json)
@@ -118,56 +152,43 @@ extension EncounterStore {
     guard !isStale else { return false }
     let key: Key = secrets.keyOfLastStated(of: details.record, by: source)
     let row: KeyValue? = try await RecordReader(self) { timeout }.rows([key], of: home)[0]
-    return (row?.json?.elements("facts").compactMap(\.string) ?? []) != stated.facts.map(stated.digest)
-  }
-}
-
-extension IndexKeys {
-  func keyOfLastStated(of record: ResourceID, by source: String) -> Key {
-    key(of: SourceID(source: "", type: R4.Patient.type, id: "?stated-of=\(record)&by=\(source)"))
+    return (row?.json.map { LastStatement($0).facts } ?? []) != stated.facts.map(stated.digest)
   }
 }
 
 extension EncounterWarning {
+  static func kept(_ alert: PatientAlert, of reference: String) -> EncounterWarning {
+    let text: String = "the alert '\(alert)' was kept, although this version lacks it: only an amendment can lift it"
+    return EncounterWarning(.alertChanged, text, about: [reference])
+  }
+
   /// - Parameter holder: whose extension has the details, in the genitive.
   static func keptBeside(_ fields: [String], of record: ResourceID, in holder: String) -> EncounterWarning {
     let list: String = fields.isEmpty ? "" : " (\(fields.joined(separator: ", ")))"
     let text: String =
-      "details that differ from the patient's record\(list) are kept in \(holder) extension 'stated-details': "
+      "any details that differ from the patient's record\(list) are kept in \(holder) extension 'stated-details': "
       + "amend the record if they are right"
     return EncounterWarning(.factsLeftOut, text, about: ["\(R4.Patient.type)/\(record)"])
   }
 }
 
 extension DecisionView {
-  /// Returns the digests of the facts that a source last stated about a patient, or nil if none are known.
-  mutating func lastStated(of record: ResourceID, by source: String) throws(DecisionStop) -> [String]? {
-    guard !request.isMinimal,
-      case .row(let bytes?) = try elsewhere(
-        record.home ?? home, secrets.keyOfLastStated(of: record, by: source), mustAnswer: false)
-    else { return nil }
-    return (try? JSONValue(parsing: bytes))?.elements("facts").compactMap(\.string)
-  }
-
-  mutating func remember(_ stated: R4.Patient, of record: ResourceID, by source: String) {
-    guard !request.isMinimal else { return }
-    let members: JSONValue = ["facts": .array(stated.facts.map { .string(stated.digest(of: $0)) })]
-    put(members, at: secrets.keyOfLastStated(of: record, by: source), of: "", for: R4.Patient.type, record)
-  }
-
-  fileprivate mutating func keep(_ details: R4.Patient, with call: ResourceID) throws(DecisionStop) {
-    guard !details.facts.isEmpty, let loaded = try load(R4.Encounter.self, call),
-      loaded.resource.status != .enteredInError,
+  /// Changes a call, unless it is withdrawn or archived.
+  fileprivate mutating func change(_ call: ResourceID, _ edit: (inout R4.Encounter) -> Void) throws(DecisionStop) {
+    guard let loaded = try load(R4.Encounter.self, call), loaded.resource.status != .enteredInError,
       loaded.resource.archiveFile == nil
     else { return }
     var changed: R4.Encounter = loaded.resource
-    changed.json.keep(details)
+    edit(&changed)
     if changed != loaded.resource { try update(loaded, changed) }
   }
 
   /// Returns true if a version of a patient merely added to the one before it. The record's source may still replace it.
   mutating func isAddition(_ version: UInt64, of id: ResourceID, by operation: String) throws(DecisionStop) -> Bool {
-    guard version > 1, [StoreResources.name, SaveResources.name, TakeCall.name].contains(operation),
+    let adding: [String] = [
+      StoreResources.name, SaveResources.name, TakeCall.name, LinkPatient.name, MarkEnteredInError.name,
+    ]
+    guard version > 1, adding.contains(operation),
       let current = try stored(R4.Patient.type, id)
     else { return false }
     let keys: [Key] = [version - 1, version].map {

@@ -22,7 +22,8 @@ extension R4.Patient {
     let former = all.filter { !isCurrent($0) }.sorted {
       end(of: $0) > end(of: $1)
     }
-    func isPreferred(_ one: JSONValue) -> Bool { one["use"]?.string == use || one["use"] == nil && one.isAdded }
+    let added = present.prefix(while: \.isAdded)
+    func isPreferred(_ one: JSONValue) -> Bool { one["use"]?.string == use || one["use"] == nil && added.contains(one) }
     return present.filter(isPreferred) + present.filter { !isPreferred($0) } + former
   }
 

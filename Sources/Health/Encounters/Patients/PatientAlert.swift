@@ -164,7 +164,7 @@ extension DecisionView {
   private mutating func requireAlive(_ patient: R4.Patient, _ id: ResourceID, isOverridden: Bool) throws(DecisionStop) {
     guard isOverridden || !patient.isDeceased else {
       let text: String =
-        "the record says that the patient is deceased: confirm the patient's identity. A death can be recorded in error"
+        "the record says that the patient is deceased: confirm the patient's identity. A death can be recorded in error: to lift it, amend the record with 'deceasedBoolean: false'"
       throw .refused(EncounterError(.deceased, text, about: ["\(R4.Patient.type)/\(id)"]))
     }
     warn(ofAlertsIn: patient, id)

@@ -27,16 +27,14 @@ extension R4.Patient {
       + (otherMembers.isEmpty ? [] : [.others])
   }
 
-  /// Identifies a fact with its value, so that a source's repeat of it can be recognised.
+  /// Identifies a fact with its value, so that a source's repeat of it can be recognised. An alert's begins with its name.
   func digest(of fact: Fact) -> String {
-    let value: JSONValue =
-      switch fact {
-      case .alert(.deceased): json["deceasedDateTime"] ?? true
-      case .alert(let alert): .string(alert.name)
-      case .element(_, let element): element
-      case .others: .object(otherMembers)
-      }
-    return String("\(Digest(of: value.withSortedMembers.serialized()))".prefix(16))
+    func hash(_ value: JSONValue) -> String { String("\(Digest(of: value.withSortedMembers.serialized()))".prefix(16)) }
+    return switch fact {
+    case .alert(let alert): alert.name + (alert == .deceased ? hash(json["deceasedDateTime"] ?? true) : "")
+    case .element(_, let element): hash(element)
+    case .others: hash(.object(otherMembers))
+    }
   }
 
   private var otherMembers: [JSONMember] {
@@ -44,22 +42,27 @@ extension R4.Patient {
     return (json.members ?? []).filter { !(ignored + Self.listMembers).contains($0.name) }
   }
 
+  /// How a statement's addresses and contact points relate to the record's.
+  enum Recency {
+    /// They are the patient's present ones, so even one that the record has moves to the front.
+    case latest
+    /// It is unknown whether they are news, so only those that the record lacks go to the front.
+    case unknown
+    /// They are older than the record's, so those that it lacks go to the end.
+    case outdated
+  }
+
   /// Adds these facts of `stated`, and returns the fields of it that the record has no place for.
   @discardableResult
-  mutating func add(_ facts: [Fact], of stated: R4.Patient, at time: Instant) -> [JSONMember] {
+  mutating func add(_ facts: [Fact], of stated: R4.Patient, at time: Instant, _ recency: Recency = .unknown)
+    -> [JSONMember]
+  {
     _ = takeAlerts(from: stated, except: stated.alerts.filter { !facts.contains(.alert($0)) })
     for member in Self.listMembers {
-      let known: [JSONValue] = json.elements(member)
-      var new: [JSONValue] = []
-      for case .element(member, var element) in facts where !(known + new).contains(where: { $0.includes(element) }) {
-        element.setExtension(Self.addedURL, "valueInstant", .instant(time))
-        new.append(element)
-      }
-      guard !new.isEmpty else { continue }
-      let surplus: Set<JSONValue> = Set(known.filter(\.isAdded).dropFirst(Self.earlierAdditionsMax))
-      let current: [JSONValue] = new.filter { $0.isCurrent(at: time) }
-      let kept: [JSONValue] = known.filter { !surplus.contains($0) }
-      json.setMember(member, to: .array(current + kept + new.filter { !$0.isCurrent(at: time) }))
+      var elements: [JSONValue] = []
+      for case .element(member, let element) in facts { elements.append(element) }
+      guard !elements.isEmpty else { continue }
+      json.setMember(member, to: .array(Self.merging(elements, into: json.elements(member), at: time, recency)))
     }
     guard facts.contains(.others) else { return [] }
     return stated.otherMembers.compactMap { member in
@@ -73,13 +76,50 @@ extension R4.Patient {
     }
   }
 
+  private static func merging(_ stated: [JSONValue], into known: [JSONValue], at time: Instant, _ recency: Recency)
+    -> [JSONValue]
+  {
+    var (front, kept, back): ([JSONValue], [JSONValue], [JSONValue]) = ([], known, [])
+    for var element in stated where !(front + back).contains(where: { $0.includes(element) }) {
+      let isCurrent: Bool = element.isCurrent(at: time)
+      if !isCurrent, recency == .latest,
+        let place = kept.firstIndex(where: { $0.isCurrent(at: time) && $0.namesSame(as: element) })
+      {
+        var ended: JSONValue = kept.remove(at: place)
+        for member in ["use", "period"] { ended.setMember(member, to: element[member] ?? ended[member]) }
+        back.append(ended)
+      } else if let place = kept.firstIndex(where: { $0.includes(element) }) {
+        if isCurrent, recency == .latest, kept.contains(where: \.isAdded) { front.append(kept.remove(at: place)) }
+      } else {
+        element.setExtension(addedURL, "valueInstant", .instant(time))
+        if isCurrent, recency != .outdated { front.append(element) } else { back.append(element) }
+      }
+    }
+    let surplus: Set<JSONValue> = Set(kept.filter(\.isAdded).dropFirst(earlierAdditionsMax))
+    return front + kept.filter { (front + back).isEmpty || !surplus.contains($0) } + back
+  }
+
+  /// When the latest address or contact point was added.
+  var lastAdded: Instant? {
+    Self.listMembers.flatMap(json.elements).compactMap { $0.extension(Self.addedURL)?["valueInstant"]?.instant }.max()
+  }
+
+  /// Removes the added addresses and contact points that `other` has.
+  mutating func removeAdditions(of other: R4.Patient) {
+    for member in Self.listMembers {
+      let withdrawn: [JSONValue] = other.json.elements(member)
+      json.setMember(
+        member, to: .list(json.elements(member).filter { !$0.isAdded || !withdrawn.contains(where: $0.namesSame) }))
+    }
+  }
+
   /// The death, the restriction, and the addresses and contact points that this version has and `earlier` lacks.
   func news(since earlier: R4.Patient) -> R4.Patient {
     var news: R4.Patient = R4.Patient([])
     _ = news.takeAlerts(from: self, except: earlier.alerts)
     for member in Self.listMembers {
-      news.json.setMember(
-        member, to: .list(json.elements(member).filter { !earlier.json.elements(member).contains($0) }))
+      let known: [JSONValue] = earlier.json.elements(member)
+      news.json.setMember(member, to: .list(json.elements(member).filter { !known.contains(where: $0.namesSame) }))
     }
     return news
   }
@@ -114,8 +154,14 @@ extension R4.Patient {
 
   /// Returns true if the two versions differ at most in additions and alerts.
   func differsOnlyInAdditions(from other: R4.Patient) -> Bool {
-    withoutAdditions.without([.deceased, .restricted]).json
-      .hasSameContent(as: other.withoutAdditions.without([.deceased, .restricted]).json)
+    let contents: [JSONValue] = [self, other].map { version in
+      var own: JSONValue = version.withoutAdditions.without([.deceased, .restricted]).json
+      for member in Self.listMembers {
+        own.setMember(member, to: .list(own.elements(member).sorted { $0.text() < $1.text() }))
+      }
+      return own
+    }
+    return contents[0].hasSameContent(as: contents[1])
   }
 
   /// Returns the resource without what it says of these alerts, whether it states or denies them.
@@ -129,16 +175,16 @@ extension R4.Patient {
     return rest
   }
 
-  /// The telephone numbers that writes have added to the record, the newest first.
+  /// The telephone numbers that writes have put in front of the record's own.
   package var addedPhones: [String] {
-    JSONValue.object(present: ["telecom": .list(json.elements("telecom").filter(\.isAdded))]).phones
+    JSONValue.object(present: ["telecom": .list(Array(json.elements("telecom").prefix(while: \.isAdded)))]).phones
   }
 }
 
 extension R4.Encounter {
   /// Returns the call's patient as staff must see it: the record, with what was kept with the call and has not reached it.
   package func completing(_ record: R4.Patient) -> R4.Patient {
-    json.statedDetails.reduce(into: record) { $0.add($1.facts, of: $1, at: start ?? SharedRow.epoch) }
+    json.statedDetails.reduce(into: record) { $0.add($1.facts, of: $1, at: start ?? SharedRow.epoch, .latest) }
   }
 
   /// A death or restriction that was stated with this call, and has not been copied to the patient's record yet.

@@ -181,7 +181,8 @@ public struct RecordDispense: EncounterOperation {
   {
     if loaded.resource.isPartlyGiven, let other = try lastPharmacy(&view), other != pharmacy {
       return .broken(
-        rule: 16, "pharmacy \(other) has already dispensed part of this item: send the patient there",
+        rule: 16,
+        "pharmacy \(other) has already dispensed part of this item: send the patient there, or void that dispense if its code was mistyped",
         [loaded.reference])
     }
     guard let id = loaded.resource.encounter, id.isAtHome(in: view.home),

@@ -52,7 +52,11 @@ extension DecisionView {
   {
     // An export's time is by Quartet's clock if the resource has none, so only that can be compared with the version row.
     let written: Instant? = json.isExported ? before.head.storedAt ?? before.head.at : nil
-    guard let old = before.body.lastUpdated ?? written, let new = json.lastUpdated, new < old else { return false }
+    return try isOlder(json.lastUpdated, than: before.body.lastUpdated ?? written, reference)
+  }
+
+  mutating func isOlder(_ new: Instant?, than old: Instant?, _ reference: String) throws(DecisionStop) -> Bool {
+    guard let old, let new, new < old else { return false }
     // A sender that has corrected its clock would lose its newer versions, so it must hear of each.
     guard old.seconds(since: now) <= Self.clockSlackSeconds else {
       let text: String =

@@ -94,7 +94,9 @@ extension DecisionView {
     let found = try evidence(R4.Encounter.self, encounter)
     // An archived encounter accepts a new resource only if archiving would leave it in the cluster, as with allergies.
     if !isRevision, ArchivableResources.includes(resource, isImported: true) { try found.requireNotArchived() }
-    try require(found.status != .enteredInError, "\(type).encounter", "the encounter was entered in error")
+    try require(
+      found.status != .enteredInError, "\(type).encounter",
+      "the encounter was entered in error: leave it out, or name the right one")
     if type == R4.AllergyIntolerance.type {
       let nation = try home(of: R4.Encounter.type, encounter)
       try require(

@@ -127,7 +127,7 @@ package struct SaveResources: EncounterOperation {
       try view.requireNew(AnyResource(bodies[place]), types[place])
       if case .number(let number) = entries[place].condition, let patient = R4.Patient(json: bodies[place]) {
         try view.reserveNumbers(of: patient, for: names[place].id, condition: number)
-        view.remember(patient, of: names[place].id, by: source)
+        try view.remember(patient, of: names[place].id, by: source)
       }
       let name = names[place].reference
       view.warnings += entries[place].replacedMembers.map { .replaced($0, of: name) }

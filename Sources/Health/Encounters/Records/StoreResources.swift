@@ -269,9 +269,7 @@ public struct StoreResources: EncounterOperation {
       // Only an amendment lifts an alert, and only an export shows the result of one. Many systems send
       // `deceasedBoolean: false` by default.
       for alert in earlier.alerts(missingIn: patient) where !json.isExported {
-        let text: String =
-          "the alert '\(alert)' was kept, although this version lacks it: only an amendment can lift it"
-        view.warnings.append(EncounterWarning(.alertChanged, text, about: [unchanged.reference]))
+        view.warnings.append(.kept(alert, of: unchanged.reference))
       }
       json = view.next(json.isExported ? patient : patient.keepingAdditions(of: earlier), after: earlier, id).json
     }

@@ -13,10 +13,8 @@ extension DecisionView {
     if var patient = R4.Patient(json: json), let earlier = R4.Patient(json: before) {
       // A repeat of a death or restriction does not restore what an amendment has lifted.
       let source: String = ResourceSender(software: request.agent.software).source
-      let repeated: [String] = try lastStated(of: entry.record, by: source) ?? []
-      if repeated != patient.facts.map(patient.digest), !json.isOlder(than: before) {
-        remember(patient, of: entry.record, by: source)
-      }
+      let repeated: [String] = try lastStated(of: entry.record, by: source)?.facts ?? []
+      if !json.isOlder(than: before) { try remember(patient, of: entry.record, by: source) }
       patient = patient.without(
         patient.alerts(missingIn: earlier).filter { repeated.contains(patient.digest(of: .alert($0))) })
       let sentNumbers: Int = patient.numbers.count

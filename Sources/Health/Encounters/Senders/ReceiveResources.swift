@@ -165,6 +165,7 @@ package struct ReceiveResources: EncounterOperation {
     var details: AdditionalPatientDetails = AdditionalPatientDetails(to: entry.record, entry.json, from: sender.source)
     details.mayChangeRecord = mayChangeKeptPatients
     try details.apply(&view, calls: Set(calls).filter { $0.isAtHome(in: view.home) }.sorted())
+    guard !view.hasSkippedAsOlder(entry.reference) else { return }
     // Map the sender's identifiers to this patient. They are not added to the record, but the sender's later references
     // will use them.
     try view.relink(sender.names(ofIdentifiersIn: entry.json), to: entry.record, stored, of: sender)

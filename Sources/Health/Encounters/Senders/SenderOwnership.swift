@@ -86,7 +86,7 @@ extension DecisionView {
   {
     guard let patient = sent.flatMap({ R4.Patient(json: $0) }), try lastStated(of: record, by: sender.source) == nil
     else { return }
-    remember(patient, of: record, by: sender.source)
+    try remember(patient, of: record, by: sender.source)
   }
 
   /// Warns if an amendment takes a national number from a patient whom another system sent or registered. That system

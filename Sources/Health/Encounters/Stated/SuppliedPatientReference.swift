@@ -115,7 +115,10 @@ extension DecisionView {
     throws(DecisionStop) -> JSONValue
   {
     guard let stated else { return own }
-    let refusal = EncounterError.contradicting(path, "refers to another patient, not the one in the request")
+    let refusal = EncounterError.contradicting(
+      path,
+      "refers to another patient, not the one in the request or its call. The call may have been linked to somebody else: read it"
+    )
     guard let id = own.referenced(R4.Patient.type) else {
       // `own` points to no Patient record, which can happen in an imported encounter. With no record to check against,
       // require that any `reference` or `identifier` that the caller gave is also in `own`.

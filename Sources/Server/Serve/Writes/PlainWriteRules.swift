@@ -34,6 +34,8 @@ enum PlainWriteRules {
       return advice("a booking", creating: type)
     case R4.Communication.type where isOpen && R4.Communication(json: resource)?.channel != nil:
       return advice("a message for the outbox", creating: type)
+    case "Bundle":
+      return "a Bundle is not stored whole: POST its entries as a transaction, or use 'quartet fhir import'"
     default: return unwritableTypes.contains(type) ? "the type \(type) can only be read" : nil
     }
   }

@@ -55,6 +55,10 @@ private struct StatementRun {
     var firstPhone: String?
     var lastStated: [String: Statement] = [:]
     var allergies: Set<String> = []
+    /// The feed's messages so far, each with its time.
+    var messages: [JSONValue] = []
+    /// The telephone number that each source had before its present one.
+    var formerPhone: [String: String] = [:]
   }
 
   let shelf = Shelf()
@@ -62,6 +66,7 @@ private struct StatementRun {
   private var random: SplitMix64
   private var people: [Person] = []
   private var history: [String]
+  private let start = Instant.now.adding(seconds: -3_600)
   private var context: Comment { "\(history.joined(separator: "; "))" }
 
   private static let restriction: JSONValue = ["security": [label("R")]]
@@ -73,6 +78,7 @@ private struct StatementRun {
   init(seed: UInt64) async throws {
     random = SplitMix64(seed: seed)
     history = ["seed \(seed)"]
+    for nation in shelf.nations { nation.tellTime { WallTime(milliseconds: Instant.now.milliseconds) } }
     for (number, family, nation) in [("9434765919", "Okafor", Nation.england), ("9434765870", "Pryce", .wales)] {
       let json = try Sample.patient(number, family: family, born: nation == .wales ? "1985-07-12" : "1961-04-02")
         .with("address", nil)
@@ -94,7 +100,11 @@ private struct StatementRun {
 
   mutating func step() async throws {
     let place = random.below(people.count)
-    if random.below(6) == 0 { try await amend(place) } else { try await state(about: place) }
+    switch random.below(8) {
+    case 0: try await amend(place)
+    case 1: try await replay(about: place)
+    default: try await state(about: place)
+    }
     for person in people {
       let record = try await shelf.store.read(R4.Patient.self, person.id).resource
       try #require(Set(record.alerts) == person.alerts, context)
@@ -117,6 +127,15 @@ private struct StatementRun {
     (people[place].alerts, people[place].firstPhone) = ([], phone)
   }
 
+  /// Sends one of the feed's earlier messages again, which must change nothing.
+  private mutating func replay(about place: Int) async throws {
+    let messages = people[place].messages
+    guard !messages.isEmpty else { return }
+    let number = random.below(messages.count)
+    history.append("replay \(number) about \(place)")
+    _ = try await send(messages[number], place, .put)
+  }
+
   private mutating func state(about place: Int) async throws {
     let way = Way.allCases[random.below(Way.allCases.count)]
     let last = way.source.flatMap { people[place].lastStated[$0] } ?? Statement()
@@ -125,6 +144,10 @@ private struct StatementRun {
       stated.alerts.formSymmetricDifference([alert])
     }
     if random.below(3) == 0 { stated.phone = "07700 900\(history.count + 100)" }
+    if let source = way.source {
+      if random.below(6) == 0 { stated.phone = people[place].formerPhone[source] ?? stated.phone }
+      if stated.phone != last.phone { people[place].formerPhone[source] = last.phone }
+    }
     if random.below(3) == 0 { stated.street = "\(history.count) Mill Lane" }
     if random.below(4) == 0 { stated.practice = "Practice \(history.count)." }
     let isCutOff = place == 1 && [.call, .transaction].contains(way) && random.below(2) == 0
@@ -132,7 +155,13 @@ private struct StatementRun {
 
     let wales = shelf.nations[2]
     if isCutOff { wales.intercept { if case .write = $0 { .refused } else { .normal } } }
-    let call = try await send(Self.json(of: stated, people[place].json), place, way)
+    var message = Self.json(of: stated, people[place].json)
+    if way.source == "feed" {
+      let time = start.adding(seconds: Int64(history.count))
+      message = message.with("meta", (message["meta"] ?? [:]).with("lastUpdated", .string("\(time)")))
+      people[place].messages.append(message)
+    }
+    let call = try await send(message, place, way)
     let gained = stated.alerts.subtracting(last.alerts)
     var readable = ""
     if let call {

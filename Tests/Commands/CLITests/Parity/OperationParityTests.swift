@@ -34,7 +34,7 @@ struct OperationParityTests {
   private func walk(_ seed: UInt64) async throws -> Set<String> {
     let (swift, fhir, command) = (Shelf(), Shelf(), Shelf())
     let start = Instant.now.adding(seconds: -86_400)
-    var walk = OperationWalk(seed: seed)
+    var walk = OperationWalk(seed: seed, end: start.adding(seconds: 43_200))
     var succeeded: Set<String> = []
     var order: [String] = []
     for number in 1...Self.stepsPerWalk {

@@ -22,6 +22,7 @@ struct OperationStep {
 /// Draws operations on the resources that exist so far, whether or not their state allows them.
 struct OperationWalk {
   private var random: SplitMix64
+  private let end: Instant
   /// The stored resources by type, the oldest first.
   var stored: [String: [JSONValue]] = [:]
 
@@ -29,7 +30,11 @@ struct OperationWalk {
   private static let numbers = ["9434765919", "9434765870", "9990000026"]
   private static let medicine = Coding(system: "https://dmd.nhs.uk", code: "322236009")
 
-  init(seed: UInt64) { random = SplitMix64(seed: seed) }
+  /// - Parameter end: a time after the walk's last step.
+  init(seed: UInt64, end: Instant) {
+    random = SplitMix64(seed: seed)
+    self.end = end
+  }
 
   private static func service(_ name: String) -> Service {
     let parts = name.split(separator: "/").map(String.init)
@@ -228,7 +233,7 @@ struct OperationWalk {
     let lease = task.lease?.number ?? 1
     let (leased, number): (JSONValue, String) = (["lease": .integer(lease)], "\(lease)")
     guard task.kind != .callback else {
-      let due = "2090-01-01T09:00:00Z"
+      let due = "\(end)"
       return requests + [
         step(
           Self.lasting(ClaimCallback(id, holder: OperationWalk.user), \.seconds), path,

@@ -99,13 +99,13 @@ struct AlertTests {
   }
 
   @Test(
-    "A link carries the alert of an unknown caller, or keeps that record and warns",
+    "A link carries the alert of an unknown caller to the patient",
     arguments: [Nation.england, .wales])
   func link(home: Nation) async throws {
     let opened = try await ward.openCall(of: .new(nobody.with(.dead)))
     let patient = try await ward.register(home, "9434765919")
-    #expect(try await ward.perform(LinkPatient(patient, to: opened.encounter.id)).codes.contains(.alertChanged))
-    #expect(try await ward.alerts(home == .england ? patient : opened.patient) == [.deceased])
+    #expect(try await ward.perform(LinkPatient(patient, to: opened.encounter.id)).codes.contains(.deceased))
+    #expect(try await ward.alerts(patient) == [.deceased])
   }
 
   @Test("A record from a node without a majority gives unchecked and unheard")
