@@ -152,7 +152,8 @@ extension EncounterStore {
     guard !isStale else { return false }
     let key: Key = secrets.keyOfLastStated(of: details.record, by: source)
     let row: KeyValue? = try await RecordReader(self) { timeout }.rows([key], of: home)[0]
-    return (row?.json.map { LastStatement($0).facts } ?? []) != stated.facts.map(stated.digest)
+    let repeated: [String] = row?.json.map { LastStatement($0).facts } ?? []
+    return repeated != stated.facts.map(stated.digest)
   }
 }
 
