@@ -41,7 +41,7 @@ struct QueueDriver: QuartetLoad {
   func run(_ shards: [Shard], _ window: Recorder.Window, from start: Moment) async throws {
     let store = EncounterStore(clients[0], secrets: .development)
     while case let begun = Clock.now(), begun < window.end {
-      let items = try await store.dispatchQueue(of: service)
+      let items = try await store.dispatchQueue(of: service, limit: 500)
       shards[0].record(.pollDesk, since: begun, failure: items.count == Self.length ? nil : "the queue is not whole")
     }
   }

@@ -35,12 +35,12 @@ import Testing
     await #expect(throws: EncounterError.self) { try await shift.store.everything(of: try #require(ResourceID(call))) }
   }
 
-  @Test("The list of open calls succeeds, and names the nation whose transfers it may lack")
+  @Test("The list of open calls answers, and names the nation whose transfers it may lack")
   func openCalls() async throws {
     let call = try await shift.call(at: "england/X26")
     silence(.wales)
     let (words, recorder) = (["encounter", "list", "--open", "england/X26"], Recorder())
-    #expect(try await shift.run(words, recorder) == .ok)
+    #expect(try await shift.run(words, recorder) == .partly)
     #expect(recorder.output.contains(call) && recorder.errors.contains("'wales' did not answer"))
     #expect(try await shift.json(words: words)["silent"] == ["wales"])
   }

@@ -29,7 +29,9 @@ extension PatientCommands {
       OptionSpec(
         "--group", "BY", "Count all entries by patient, reader (the token or certificate) or user.",
         .word(AccessLogTally.GroupByField.allCases.map(\.rawValue))),
-      OptionSpec("--all", nil, "List all pages."), DeskWords.limit,
+      OptionSpec("--all", nil, "List all pages."),
+      OptionSpec(
+        "--limit", "N", "The size of one page. Without it, a list of over 100 entries exits with 75.", .wholeNumber),
       OptionSpec("--after", "CURSOR", "Continue where a page has ended."), DeskWords.maxAge,
     ] + DeskWords.reading,
     examples: [
@@ -83,7 +85,7 @@ extension EncounterDesk {
     var tally = invocation.text("--group").flatMap(AccessLogTally.GroupByField.init).map {
       AccessLogTally(grouping: $0)
     }
-    let limit = invocation.has("--all") || tally != nil ? .max : try limit()
+    let limit = invocation.has("--all") || tally != nil ? .max : invocation.has("--limit") ? try limit() : 100
     let silent = try await store.silentNations(within: min(timeout / 2, .seconds(3)))
     var (next, count) = (invocation.text("--after"), 0)
     var entries: [JSONValue] = []
@@ -136,6 +138,7 @@ extension EncounterDesk {
             + (query.reader == nil ? "" : " To see which names are in the log, replace --by with --group user."))
       }
     }
+    if next != nil, !invocation.has("--limit") { gaps.note() }
     return report(silent: silent)
   }
 

@@ -4,10 +4,10 @@ import QuartetJSON
 
 /// Limits and formatting that the list commands share.
 extension EncounterDesk {
-  func limit() throws(CommandFailure) -> Int { try invocation.integer("--limit", in: 1...100_000) ?? 100 }
+  func limit() throws(CommandFailure) -> Int { try invocation.integer("--limit", in: 1...100_000) ?? .max }
 
   /// Lists read one entry beyond `--limit`, so that ``limited(_:)`` can tell whether there are more.
-  func readLimit() throws(CommandFailure) -> Int { try limit() + 1 }
+  func readLimit() throws(CommandFailure) -> Int { invocation.has("--limit") ? try limit() + 1 : .max }
 
   func limited<Entry>(_ entries: [Entry]) throws(CommandFailure) -> [Entry] {
     if entries.count > (try limit()) { warnOfMore() }

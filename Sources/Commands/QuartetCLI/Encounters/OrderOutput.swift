@@ -88,6 +88,7 @@ extension EncounterDesk {
   /// Reads the prescription items or appointments of a list, and queues access log entries for their patients.
   func orders(_ type: String, _ ids: [ResourceID]) async throws -> [ListedOrder] {
     let orders = try await store.orders(type, ids, timeout: try invocation.timeout())
+    gaps.note(orders.flatMap(\.warnings))
     try noteList()
     for patient in Set(
       orders.compactMap(\.patientID) + orders.flatMap { $0.allergies.map(\.record) + $0.flags.map(\.record) })
@@ -106,7 +107,7 @@ extension EncounterDesk {
     let ids = try await store.appointments(
       ofService: try await healthcareService(invocation.required(0), timeout), at: nation,
       from: from, before: now.adding(seconds: within.milliseconds / 1_000),
-      limit: try limit() + 1, timeout: timeout)
+      limit: try readLimit(), timeout: timeout)
     let orders = try await orders(R4.Appointment.type, Array(ids.prefix(try limit())))
     let hasMore = ids.count > (try limit())
     var table = TextTable(["APPOINTMENT", "START", "STATUS", "NAME", "BORN", "ALERTS", "ENCOUNTER"])

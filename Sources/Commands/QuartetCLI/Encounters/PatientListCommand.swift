@@ -41,6 +41,7 @@ extension EncounterDesk {
     }
     try noteAccess(to: patient)
     let warnings = found.value.warnings
+    gaps.note(warnings)
     for other in Set(warnings.compactMap(\.owner.value)) { try noteAccess(to: other) }
     let resources = found.value.resources.filter { !$0.json.isEnteredInError }
     if invocation.isJSON {

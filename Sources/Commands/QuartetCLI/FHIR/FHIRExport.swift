@@ -68,7 +68,7 @@ struct FHIRExport {
     }
     try file.finish()
     report(parts, gaps)
-    return gaps.silent.isEmpty && parts.allSatisfy(\.isWhole) ? .ok : .partly
+    return gaps.silent.isEmpty && gaps.omissions.isEmpty && parts.allSatisfy(\.isWhole) ? .ok : .partly
   }
 
   private func export(from client: QuartetClient, _ keys: IndexKeys, to file: OutputFile) async throws -> (

@@ -10,7 +10,8 @@ extension PatientCommands {
     discussion: """
       It erases the record and those merged into it, with their calls, allergies and access log. Other records that \
       might be the same person's are listed, but not erased. It needs an administrator, and refuses while any of \
-      these records is under a legal hold, work is open, or a nation is unreachable. If the cluster has an archive, \
+      these records is under a legal hold, work is open, or a nation is unreachable. It also refuses if an unmerged \
+      record is certainly the person's, and is not named in --keep. If the cluster has an archive, \
       give both directories, with credentials that may delete files.
 
       The access log keeps the id, the reason and who erased it. If it is interrupted, run it again. Exit code 75: \
@@ -22,6 +23,7 @@ extension PatientCommands {
       OptionSpec(
         "--reason", "TEXT",
         "The reference of the decision to erase. It stays in the access log, so do not name the patient."),
+      OptionSpec("--keep", "ID,...", "Unmerged records that are certainly the person's, and are not to be erased."),
       OptionSpec("--abandon", nil, "End an unfinished erasure, and keep what is left of the record."),
       RetentionOptions.plan, RetentionOptions.yes, RetentionOptions.user,
     ] + DeskWords.reading,
@@ -42,8 +44,11 @@ extension EncounterDesk {
     try await cluster.requireErasable(with: storage, holds: holds)
     let show: (@autoclosure () -> String) -> Void = progressLine()
     let patient: ResourceAddress = try await patientToErase(in: cluster)
-    let plan: ErasurePlan = try await resumable {
+    var plan: ErasurePlan = try await resumable {
       try await cluster.planErasure(of: patient, in: storage, holds: holds) { show($0) }
+    }
+    for word in invocation.text("--keep")?.split(separator: ",") ?? [] {
+      plan.kept.append(try await resource(R4.Patient.type, String(word).trimmed, called: "--keep"))
     }
     let remains: ErasedDataExpiry = ErasedDataExpiry(
       historySeconds: plan.historySeconds, now: try await clusterTime(.england))

@@ -14,7 +14,7 @@ extension EncounterStore {
   /// The list covers the person's merged records, unmerged records that are certainly theirs, and the records created
   /// for calls that were later linked to them. An archived call appears as one entry with the operation `archive`.
   /// - Parameter patient: pass the id ``Access/everybody`` to get the reads of multi-patient lists.
-  public func accesses(to patient: ResourceID, limit: Int = 100, timeout: Interval = .seconds(5))
+  public func accesses(to patient: ResourceID, limit: Int = .max, timeout: Interval = .seconds(5))
     async throws(EncounterError) -> [RecordedAccess]
   {
     var query = AccessQuery(patient: patient)
@@ -22,7 +22,7 @@ extension EncounterStore {
     var all = AccessPage()
     while all.accesses.count < limit {
       let page = try await accesses(
-        matching: query, after: all.next, limit: limit - all.accesses.count, timeout: timeout)
+        matching: query, after: all.next, limit: min(limit - all.accesses.count, 1_000), timeout: timeout)
       all = AccessPage(accesses: all.accesses + page.accesses, next: page.next, archivings: page.archivings)
       if page.next == nil { break }
     }

@@ -179,7 +179,7 @@ extension EncounterStore {
   /// Slots of a healthcare service that begin in `from` up to, not including, `before`, in order.
   public func slots(
     ofService dosService: String, at nation: Nation, from: Instant, before: Instant, status: SlotStatus? = .free,
-    limit: Int = 500, timeout: Interval = .seconds(5)
+    limit: Int = .max, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [SlotFound] {
     guard let dosService = keyPart(dosService) else { throw .invalid("service", "expected a Directory of Services id") }
     let slots = try await list(SlotFound.self, Keys.slots(dosService, from: from, before: before), of: nation, timeout)

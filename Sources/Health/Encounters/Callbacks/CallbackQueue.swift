@@ -77,7 +77,7 @@ extension EncounterStore {
   /// Returns a service's waiting callbacks: most urgent first, then soonest due. A requeued callback whose next attempt
   /// is due is ordered by its original deadline.
   public func callbackQueue(
-    of provider: Service, limit: Int = 500, timeout: Interval = .seconds(5)
+    of provider: Service, limit: Int = .max, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [QueueItem] {
     let (items, time) = try await callbacksInKeyOrder(of: provider, atLeast: limit, timeout: timeout)
     return Array(items.withRetriesInPlace(at: time).prefix(limit))

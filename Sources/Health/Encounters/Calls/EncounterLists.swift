@@ -67,7 +67,7 @@ extension EncounterStore {
   /// reads, which are up to a second old, or older if that keyspace has no quorum. Only the service's own nation must
   /// answer.
   public func openEncounters(
-    at service: Service, limit: Int = 500, timeout: Interval = .seconds(5)
+    at service: Service, limit: Int = .max, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [EncounterFound] {
     try await openEncountersAndSilence(at: service, limit: limit, timeout: timeout).calls
   }

@@ -5,14 +5,14 @@ extension EncounterStore {
   /// Returns the tasks that are waiting for a unit: most urgent first, then longest waiting. Tasks of unknown urgency
   /// come last.
   public func dispatchQueue(
-    of service: Service, limit: Int = 500, timeout: Interval = .seconds(5)
+    of service: Service, limit: Int = .max, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [QueueItem] {
     try await queue(Keys.dispatch(service.nation, service.code), of: service.nation, limit, timeout)
   }
 
   /// Returns the waiting tasks that will miss their response time target before `instant`, soonest first.
   public func breaching(
-    before instant: Instant, of service: Service, limit: Int = 500, timeout: Interval = .seconds(5)
+    before instant: Instant, of service: Service, limit: Int = .max, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [QueueItem] {
     try await queue(
       Keys.breaches(service.nation, service.code, before: instant), of: service.nation, limit, timeout)

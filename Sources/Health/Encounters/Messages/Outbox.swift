@@ -34,7 +34,7 @@ public struct MessageFound: Hashable, Sendable {
 extension EncounterStore {
   /// Messages that are due before `instant`, soonest first.
   public func outbox(
-    _ channel: OutboxChannel, of nation: Nation, before instant: Instant, limit: Int = 500,
+    _ channel: OutboxChannel, of nation: Nation, before instant: Instant, limit: Int = .max,
     timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [MessageFound] {
     try await list(MessageFound.self, Keys.outbox(channel, before: instant), of: nation, timeout, limit: limit).map(

@@ -93,7 +93,7 @@ extension PrescriptionFound: ListItem {
 extension EncounterStore {
   /// Items for a pharmacy that were issued in a nation, latest first. Those without a time come last.
   public func prescriptions(
-    forPharmacy ods: String, issuedIn nation: Nation, limit: Int = 500, timeout: Interval = .seconds(5)
+    forPharmacy ods: String, issuedIn nation: Nation, limit: Int = .max, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [PrescriptionFound] {
     let ods = codeText(ods)
     guard Service.isCode(ods) else { throw .invalid("pharmacy", "the pharmacy must be a valid ODS code") }
@@ -104,7 +104,7 @@ extension EncounterStore {
 
   /// Items for a pharmacy from all nations that answer, latest first. Those without a time come last.
   public func prescriptions(
-    forPharmacy ods: String, limit: Int = 500, timeout: Interval = .seconds(5)
+    forPharmacy ods: String, limit: Int = .max, timeout: Interval = .seconds(5)
   ) async throws -> PartialAnswer<[PrescriptionFound]> {
     let clock = Deadline(timeout)
     return try await despiteSilence(timeout: timeout) { store in

@@ -52,7 +52,7 @@ public struct ListedOrder: Hashable, Sendable {
 extension EncounterStore {
   /// Returns the appointments in a healthcare service's slots that begin in `from` up to, not including, `before`.
   public func appointments(
-    ofService dosService: String, at nation: Nation, from: Instant, before: Instant, limit: Int = 500,
+    ofService dosService: String, at nation: Nation, from: Instant, before: Instant, limit: Int = .max,
     timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [ResourceID] {
     let clock = Deadline(timeout)

@@ -57,10 +57,12 @@ extension EncounterStore {
     -> SearchCandidates
   {
     let scanning: [Nation] = try await nationsToRebuild(timeout: timeout)
-    var search = try await RecordSearch(self, patient, scanning: scanning) { timeout }
+    var search = try await RecordSearch(self, patient, withRelated: true, includesPossible: false, scanning: scanning) {
+      timeout
+    }
     var candidates: SearchCandidates = try await search.listing { _ in true }
     let unmerged = try await unmergedRecords(of: patient, scanning: scanning, timeout: timeout)
-    candidates.doubtful += unmerged.names
+    candidates.doubtful += unmerged.possible
     candidates.warnings += unmerged.warnings.filter { !candidates.warnings.contains($0) }
     return candidates
   }

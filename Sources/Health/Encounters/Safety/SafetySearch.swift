@@ -106,6 +106,10 @@ struct SafetySearch<Store: KeyValueStore> {
     summary.alerts += (call?.statedAlerts ?? []).filter { !summary.alerts.contains($0) }
   }
 
+  private static var withheldDuplicate: String {
+    "the patient record of a duplicate call is restricted or could not be read"
+  }
+
   private static func reason(for error: EncounterError) -> String {
     error.code == .unauthorised ? "you lack permission to read them" : "the read failed or took too long"
   }
@@ -169,7 +173,8 @@ struct SafetySearch<Store: KeyValueStore> {
     summary.danger = call?.scene?.danger
     if rows == nil, summary.patient != nil { noteGap("the call could not be read") }
     if call?.lacksDuplicatePatient == true {
-      noteAllergyGap("the patient record of a duplicate call is restricted or could not be read")
+      noteAllergyGap(Self.withheldDuplicate)
+      if extras.contains(where: { $0.part == .medicines }) { noteGap(Self.withheldDuplicate, in: .medicines) }
     }
     guard let first = rows?[1]?.json?["subject"]?.referenced(R4.Patient.type), first != summary.patient,
       let opening = ResourceHead(rows?[2]?.value?.bytes ?? [])?.request,
@@ -224,6 +229,13 @@ struct SafetySearch<Store: KeyValueStore> {
         noteGap("some records could not be confirmed as this patient's", in: extra.part)
       }
       if extra == .flags { return summary.take(flags: entries, of: call) }
+      if extra.part == .medicines,
+        records.related.contains(where: {
+          $0.isSuspected && !$0.isCertain && $0.record.resource.alerts.contains(.restricted)
+        })
+      {
+        noteGap(Self.withheldDuplicate, in: .medicines)
+      }
       guard !entries.isEmpty else { return }
       let now: Instant = await store.now(orElse: store.clock(), of: subject.home, within: clock) ?? store.clock()
       let since: Instant = now.adding(seconds: -SafetySummary.recentDays * 86_400)
@@ -235,8 +247,13 @@ struct SafetySearch<Store: KeyValueStore> {
         summary.items += entries.filter {
           extra == .items || R4.MedicationDispense(json: $0.resource.json)?.isSupplyWithoutPrescription == true
         }
+        let duplicates: [RecordReader<AnsweringKeyspace<Store>>.Record] = records.related.filter(\.isSuspected).map(
+          \.record)
+        let open: [ResourceID] = duplicates.filter { !$0.resource.alerts.contains(.restricted) }.map(\.id)
+        let supplied: Set<String> = summary.suppliedItems
         let recent: [RecordEntry] = entries.filter {
-          $0.isCertain && $0.resource.json.isMedicine(takenSince: since) && !summary.isToldByItem($0.resource.json)
+          ($0.isCertain || open.contains($0.owner)) && $0.resource.json.isMedicine(takenSince: since)
+            && !$0.resource.json.isOrdinaryDispense(ofAnyOf: supplied)
         }
         let ids: [ResourceID] = recent.compactMap { $0.resource.json["medicationReference"]?.referenced("Medication") }
         let source: EncounterStore<AnsweringKeyspace<Store>> = store.without(summary.silent)

@@ -53,13 +53,9 @@ extension SafetySummary {
     calls.sort(by: Entry.isLater)
   }
 
-  /// Whether this is an ordinary dispense of a listed item. A line of its own would read as a second supply.
-  func isToldByItem(_ json: JSONValue) -> Bool {
-    guard let dispense = R4.MedicationDispense(json: json), dispense.pastSupply == nil else { return false }
-    return medicines.contains { entry in
-      entry.resource.id.text == dispense.item?.text
-        && R4.MedicationRequest(json: entry.resource.json)?.isSupplied == true
-    }
+  /// The ids of the listed prescription items that have been supplied.
+  var suppliedItems: Set<String> {
+    Set(medicines.filter { R4.MedicationRequest(json: $0.resource.json)?.isSupplied == true }.map(\.resource.id.text))
   }
 
   /// - Parameter medications: the stored Medications that the entries refer to.
@@ -84,7 +80,8 @@ extension SafetySummary {
             ? "not valid now" : nil,
           standing.callStatus == .enteredInError ? "its call was entered in error" : nil,
         ] + (item?.prescriptionWords ?? [])
-      let text = "\(details.joined(separator: ", ")) [\(states.compactMap(\.self).joined(separator: ", "))]"
+      let doubt: String = entry.isCertain ? "" : "From a duplicate call, possibly another person's: "
+      let text = "\(doubt)\(details.joined(separator: ", ")) [\(states.compactMap(\.self).joined(separator: ", "))]"
       return Entry(entry, text: text, time: item?.lastDispensed ?? json.medicineTime.flatMap { Instant($0) })
     }
     medicines.sort(by: Entry.isLater)
@@ -108,6 +105,14 @@ extension SceneSafety {
 }
 
 extension JSONValue {
+  /// Whether this is an ordinary dispense of one of these items. A line of its own would read as a second supply.
+  func isOrdinaryDispense(ofAnyOf items: Set<String>) -> Bool {
+    guard let dispense = R4.MedicationDispense(json: self), dispense.pastSupply == nil, let item = dispense.item else {
+      return false
+    }
+    return items.contains(item.text)
+  }
+
   /// Returns a Flag as text, or nil if it should not be shown.
   ///
   /// An imported flag about scene safety describes one location during one call. For another call, or once the patient

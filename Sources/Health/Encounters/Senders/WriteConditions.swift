@@ -76,7 +76,9 @@ extension EncounterStore {
     }
     let callsMax: Int = 10_000
     let sliceLength: Int = 200
-    let calls: [EncounterFound] = try await encounters(of: patient, limit: callsMax, timeout: timeout)
+    let calls: [EncounterFound] = try await encountersAndWarnings(
+      of: patient, limit: callsMax, withCertain: false, timeout: timeout
+    ).calls
     var found: [(id: ResourceID, json: JSONValue)] = []
     for start in stride(from: 0, to: calls.count, by: sliceLength) {
       let names: [(String, ResourceID)] = calls[start...].prefix(sliceLength).map { (type, $0.encounter) }

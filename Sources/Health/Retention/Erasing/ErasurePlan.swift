@@ -9,6 +9,10 @@ package struct ErasurePlan: Sendable {
   package let patient: ResourceAddress
   /// Records and resources that may be the person's too. They are not erased.
   package var similar: [String] = []
+  /// The unmerged records that are certainly the person's. Each must be merged, or be among ``kept``.
+  var certainRecords: [ResourceID] = []
+  /// The records that the administrator has decided not to erase.
+  package var kept: [ResourceID] = []
   /// Locations and other resources that other patients use or may use. They are not erased.
   package var shared: [ResourceAddress] = []
   /// Other patients' resources, and resources about nobody, that refer to something that is erased. They are not changed.
@@ -36,13 +40,21 @@ package struct ErasurePlan: Sendable {
   package var details: R4.Patient? { rows.json(patient.body).flatMap { R4.Patient(json: $0) } }
   package var calls: [R4.Encounter] { rows.resources.compactMap { R4.Encounter(json: $0.json) } }
 
-  /// The error that prevents the erasure, a legal hold or open work, or nil if it can proceed.
+  /// The error that prevents the erasure, such as a legal hold or open work, or nil if it can proceed.
   package var refusal: EncounterError? {
     guard holds.isEmpty else {
       return EncounterError(
         .legalHold,
         "this record, or one that may be the same person's, is under a legal hold: see 'quartet patient holds'",
         about: holds.map(\.patient.description))
+    }
+    let undecided: [ResourceID] = certainRecords.filter { !kept.contains($0) }
+    // An erasure that has begun must be able to end, whatever has been registered since.
+    guard undecided.isEmpty || details?.isBeingErased != false else {
+      return EncounterError(
+        .conflict,
+        "other records are certainly this person's, and would stay: merge them with 'quartet patient merge', "
+          + "or name them in --keep", about: undecided.map { "\(R4.Patient.type)/\($0)" })
     }
     guard !openWork.isEmpty else { return nil }
     return EncounterError(
@@ -126,7 +138,7 @@ extension RetentionClient {
   func collectRecord(into plan: inout ErasurePlan) async throws {
     plan.rows = RowSet()
     let damage: CorruptRowLog = CorruptRowLog()
-    let record: PatientRecord = try await store.reportingDamage { damage.note($0) }.record(
+    let record: PatientRecord = try await store.reportingDamage { damage.note($0) }.mergedRecord(
       of: plan.patient.id, timeout: timeout)
     if let row = damage.rows.first { throw EncounterError(.damaged, row.warning) }
     guard record.patient == plan.patient.id else {
@@ -168,6 +180,7 @@ extension RetentionClient {
     let duplicates: [String] =
       plan.calls.flatMap(\.duplicatePatients).map { "\(R4.Patient.type)/\($0)" }
       + plan.calls.compactMap(\.duplicateOf).map { "\(R4.Encounter.type)/\($0)" }
+    plan.certainRecords = record.omittedRecords
     plan.similar = Set(record.doubtful + duplicates).subtracting(found.map(\.description)).sorted()
   }
 

@@ -96,7 +96,7 @@ extension RetentionClient {
   /// Returns this patient record and all the records merged with it.
   package func records(of patient: ResourceAddress) async throws -> [ResourceAddress] {
     _ = try await store.read(R4.Patient.self, patient.id, includingHidden: true, timeout: timeout)
-    return try await store.record(of: patient.id, timeout: timeout).resources.map(\.address).filter {
+    return try await store.mergedRecord(of: patient.id, timeout: timeout).resources.map(\.address).filter {
       $0.type == R4.Patient.type
     }
   }

@@ -117,10 +117,4 @@ struct RelatedRecordTests {
     let known = try await ward.register(with: Self.person(gender: gender, number: nil).json)
     #expect(try await take(Self.person("Bill", number: nil)).named(by: .possibleRecord) == ["Patient/\(known)"])
   }
-
-  @Test("A whole record names the unmerged records that it leaves out")
-  func wholeRecord() async throws {
-    let (known, second) = (try await william(), try await ward.openCall(of: .new(Self.person())).patient)
-    #expect(try await ward.store.record(of: known).doubtful == ["Patient/\(second)"])
-  }
 }

@@ -88,7 +88,7 @@ struct ErasureTests {
     }
     let recalled = try await archive.cluster.recall(patient: patient, from: archive.storage()).calls.map(\.id)
     #expect(recalled.contains(call) && !recalled.contains(neighboursCall))
-    try await archive.erase(patient)
+    try await archive.erase(patient, keeping: [second])
     #expect(try await ward.encounter(call).patient == second)
   }
 
@@ -209,8 +209,9 @@ struct ErasureTests {
     try await ward.end(call)
     let log = try await ward.store.accesses(to: neighbour).map(\.request)
     if isArchived { try await archive.run() }
-    #expect(try await archive.plan(erasing: patient).similar == ["Patient/\(twin)"])
-    try await archive.erase(patient)
+    let plan = try await archive.plan(erasing: patient)
+    #expect(plan.similar == ["Patient/\(twin)"] && plan.refusal?.about == plan.similar)
+    try await archive.erase(patient, keeping: [twin])
     try await archive.recall(call)
     #expect(try await ward.store.accesses(to: neighbour).map(\.request) == log)
     #expect(try await ward.alerts(twin) == [] && ward.count("ix/au/pat/\(patient)") == 0)

@@ -69,8 +69,10 @@ struct TestArchive {
   }
 
   @discardableResult
-  func erase(_ patient: ResourceID) async throws -> ErasureReport {
-    try await cluster.erase(plan(erasing: patient), reason: "review 17", from: storage(), holds: holds)
+  func erase(_ patient: ResourceID, keeping kept: [ResourceID] = []) async throws -> ErasureReport {
+    var plan = try await plan(erasing: patient)
+    plan.kept = kept
+    return try await cluster.erase(plan, reason: "review 17", from: storage(), holds: holds)
   }
 
   func copies(of call: ResourceID) async throws -> [ArchiveFile] {

@@ -19,7 +19,7 @@ extension EncounterCommands {
       OptionSpec("--within", "TIME", "With --slots: how far from now (or --at). Default 7d.", .duration),
       OptionSpec("--since", "TIME", "With --changed: the start of the period, by the time of recording.", .moment),
       OptionSpec("--before", "TIME", "With --changed: the end of the period. Default now.", .moment),
-      OptionSpec("--limit", "N", "Maximum results. Default 100, or all with --changed.", .wholeNumber), DeskWords.at,
+      DeskWords.limit, DeskWords.at,
     ] + DeskWords.asking,
     examples: [
       .init("quartet encounter list --open england/X26", "List the open encounters of the service X26."),
@@ -57,6 +57,7 @@ extension EncounterDesk {
           "'\(nation)' did not answer or you lack permission to read it, "
             + "so calls transferred from there may be missing or out of date")
       }
+      return silent.isEmpty ? .ok : .partly
     case "--changed": try await listChanged()
     case "--patient":
       let patient = try await resource(R4.Patient.type, try need("--patient", "the patient's id"), called: "--patient")
@@ -93,7 +94,7 @@ extension EncounterDesk {
     for option in ["--at", "--max-age"] where invocation.has(option) {
       throw CommandFailure.usage("\(option) cannot be used with --changed: leave it out")
     }
-    let limit: Int? = invocation.has("--limit") ? try readLimit() : nil
+    let limit: Int = try readLimit()
     var calls: [EncounterFound] = []
     var warnings: [EncounterWarning] = []
     var cursor: String?
@@ -103,8 +104,8 @@ extension EncounterDesk {
       calls += page.encounters
       warnings += page.warnings.filter { !warnings.contains($0) }
       cursor = page.next
-    } while cursor != nil && limit.map({ calls.count < $0 }) != false
-    listEncounters(limit == nil ? calls : try limited(calls), silent: [], warnings: warnings)
+    } while cursor != nil && calls.count < limit
+    listEncounters(try limited(calls), silent: [], warnings: warnings)
   }
 
   private func listEncounters(_ found: [EncounterFound], silent: [Nation], warnings: [EncounterWarning] = []) {

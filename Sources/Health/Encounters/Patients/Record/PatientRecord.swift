@@ -11,11 +11,13 @@ public struct PatientRecord: Hashable, Sendable {
   /// entered in error.
   public var resources: [StoredJSON]
   /// Resources that may or may not be the person's, as `Type/id`, for a human to review. Each has an old or shared
-  /// national number, has details that contradict the record, or is an unmerged patient record.
+  /// national number, has details that contradict the record, or is a record that only possibly is the person's.
   public var doubtful: [String]
   /// Warnings to show to the user. They list what ``resources`` omits: archived calls, and active allergies in other
   /// records that may be this patient's.
   public var warnings: [EncounterWarning] = []
+  /// The unmerged records that are certainly the person's, if the caller asked to leave them out.
+  package var omittedRecords: [ResourceID] = []
   /// Each resource with its owner. Unlike ``resources``, this includes resources of records that are only possible
   /// matches.
   var entries: [RecordEntry] = []
@@ -26,13 +28,13 @@ struct RecordEntry: Hashable, Sendable {
   var resource: StoredJSON
   var owner: ResourceID
   var isCertain: Bool = true
-  var isOfUnmergedRecord: Bool = false
 
   var reference: String { "\(resource.type)/\(resource.id)" }
 }
 
 extension EncounterStore {
-  /// Returns a person's whole record, given any of the records that were merged into it.
+  /// Returns a person's whole record, given any of the records that were merged into it. It covers unmerged records that
+  /// are certainly the person's.
   ///
   /// Any nation listed by ``nationsToRebuild(timeout:)`` needs a full scan, which is slow.
   ///
@@ -77,31 +79,44 @@ extension EncounterStore {
     }
   }
 
-  /// - Parameter scanning: nations whose resources are all read, so that the answer does not depend on index rows.
+  /// - Parameters:
+  ///   - scanning: nations whose resources are all read, so that the answer does not depend on index rows.
+  ///   - withCertain: if false, unmerged records that are certainly the person's are only named, in `doubtful` and
+  ///     `omittedRecords`.
   package func record(
-    of patient: ResourceID, scanning: [Nation], timeout: Interval
+    of patient: ResourceID, scanning: [Nation], withCertain: Bool = true, timeout: Interval
   ) async throws(EncounterError) -> PatientRecord {
-    var search = try await RecordSearch(self, patient, scanning: scanning) { timeout }
+    var search = try await RecordSearch(
+      self, patient, withRelated: withCertain, includesPossible: false, scanning: scanning
+    ) { timeout }
     var found = try await search.record()
     let unmerged = try await unmergedRecords(of: patient, scanning: scanning, timeout: timeout)
-    found.doubtful += unmerged.names
+    if !withCertain { found.omittedRecords = unmerged.certain }
+    found.doubtful = Set(found.doubtful + unmerged.possible + found.omittedRecords.map { "\(R4.Patient.type)/\($0)" })
+      .sorted()
     found.warnings = try await unmerged.warnings + search.archiveWarnings()
     return found
   }
 
-  /// Returns references to other Patient records that may be the same person's but were never merged, and warnings
-  /// about their active allergies. A person's whole record is used for exports, so it only names these records and does
-  /// not include their contents.
+  /// Returns the resources of one record and of those that were merged into it, as an erasure and a legal hold need them.
+  package func mergedRecord(of patient: ResourceID, timeout: Interval) async throws(EncounterError) -> PatientRecord {
+    try await record(
+      of: patient, scanning: try await nationsToRebuild(timeout: timeout), withCertain: false, timeout: timeout)
+  }
+
+  /// Returns the Patient records that certainly or possibly are the same person's but were never merged, and warnings
+  /// about the active allergies of the possible ones.
   func unmergedRecords(of patient: ResourceID, scanning: [Nation], timeout: Interval) async throws(EncounterError)
-    -> (names: [String], warnings: [EncounterWarning])
+    -> (certain: [ResourceID], possible: [String], warnings: [EncounterWarning])
   {
     var search = try await RecordSearch(
       self, patient, only: R4.AllergyIntolerance.type, withRelated: true, scanning: scanning
     ) { timeout }
     let allergies: PatientRecord = try await search.record()
     return (
-      search.related.map { "\(R4.Patient.type)/\($0.record.id)" }.sorted(),
-      allergies.warnings + allergies.entries.filter(\.isOfUnmergedRecord).compactMap(\.possibleAllergyWarning)
+      search.related.filter(\.isCertain).map(\.record.id).sorted(),
+      search.related.filter { !$0.isCertain }.map { "\(R4.Patient.type)/\($0.record.id)" }.sorted(),
+      allergies.warnings + allergies.entries.filter { !$0.isCertain }.compactMap(\.possibleAllergyWarning)
     )
   }
 
@@ -126,17 +141,20 @@ extension EncounterStore {
   /// In the nations listed by ``nationsToRebuild(timeout:)``, the result misses encounters that refer to the patient by
   /// national number, or to a duplicate record that the surviving record does not link back to.
   public func encounters(
-    of patient: ResourceID, limit: Int = 100, timeout: Interval = .seconds(5)
+    of patient: ResourceID, limit: Int = .max, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [EncounterFound] {
     try await encountersAndWarnings(of: patient, limit: limit, timeout: timeout).calls
   }
 
   /// Like ``encounters(of:limit:timeout:)``, with a warning if the record is being erased.
-  package func encountersAndWarnings(of patient: ResourceID, limit: Int, timeout: Interval) async throws(EncounterError)
+  /// - Parameter withCertain: whether it covers unmerged records that are certainly the person's.
+  package func encountersAndWarnings(of patient: ResourceID, limit: Int, withCertain: Bool = true, timeout: Interval)
+    async throws(EncounterError)
     -> (calls: [EncounterFound], warnings: [EncounterWarning])
   {
     let clock = Deadline(timeout)
-    var search = try await RecordSearch(self, patient, scanning: []) { clock.rest }
+    var search = try await RecordSearch(self, patient, withRelated: withCertain, includesPossible: false, scanning: [])
+    { clock.rest }
     return (try await search.encounters(limit: limit), search.warnings)
   }
 

@@ -11,7 +11,7 @@ extension RecordReader {
   mutating func rows(_ ranges: [Nation: [KeyRange]]) async throws(EncounterError)
     -> [(nation: Nation, row: KeyValue)]
   {
-    let rangesAtOnce = 64
+    let rangesAtOnce = 512
     let missing = Dictionary(
       uniqueKeysWithValues: ranges.map { nation, ranges in
         (nation, Array(Set(ranges)).filter { rowsRead[nation]?[$0] == nil })

@@ -9,6 +9,7 @@ import QuartetModel
 /// unmerged records. It then takes candidate resources from the indexes, and keeps those that ``RecordReader`` confirms
 /// to belong to one of these records.
 struct RecordSearch<Store: KeyValueStore> {
+  private let includesPossible: Bool
   private var reader: RecordReader<Store>
   private let person: RecordReader<Store>.Person
   private let scanning: [Nation]
@@ -16,6 +17,7 @@ struct RecordSearch<Store: KeyValueStore> {
   private let suspected: [ResourceID]
   /// The resource type to search for, or nil for all types.
   private var type: String?
+  private var readsWholeCalls = false
   /// The ids of the person's records.
   private(set) var ids: [ResourceID] = []
   private var records: [RecordReader<Store>.Record] = []
@@ -42,11 +44,13 @@ struct RecordSearch<Store: KeyValueStore> {
   /// - Parameters:
   ///   - limit: the maximum number of candidates of `type` to list.
   ///   - withRelated: whether the search also covers ``related``.
+  ///   - includesPossible: if false, ``related`` holds only records that are certainly the person's.
   ///   - suspected: further records to treat as candidates for ``related``.
   ///   - alert: if set, ``related`` holds only records that have this alert.
   init(
     _ store: EncounterStore<Store>, _ patient: ResourceID, only type: String? = nil, limit: Int? = nil,
-    withRelated: Bool = false, suspected: [ResourceID] = [], having alert: PatientAlert? = nil,
+    withRelated: Bool = false, includesPossible: Bool = true, suspected: [ResourceID] = [],
+    having alert: PatientAlert? = nil,
     scanning: [Nation], timeout: @escaping () -> Interval
   ) async throws(EncounterError) {
     var located = patient
@@ -58,6 +62,7 @@ struct RecordSearch<Store: KeyValueStore> {
     reader = RecordReader(store, timeout: timeout)
     if let type, let limit { reader.listLimit = (type, limit) }
     self.scanning = scanning
+    self.includesPossible = includesPossible
     self.alert = alert
     self.suspected = suspected
     self.type = type
@@ -93,6 +98,7 @@ struct RecordSearch<Store: KeyValueStore> {
     (related, overlooked) = try await reader.related(
       to: records[0].resource, merged: Array(records.dropFirst()), besides: Set(records.map(\.key)), callers: callers,
       suspected: suspected, having: alert)
+    if !includesPossible { related.removeAll { !$0.isCertain } }
     let count = records.count
     records += related.map(\.record)
     try await addMerged(from: count)
@@ -140,7 +146,8 @@ struct RecordSearch<Store: KeyValueStore> {
     async throws(EncounterError)
   {
     let ids = records.map(\.id)
-    let resources = alert == nil ? narrowed(ids.map { Keys.filing($0) } + numberPrefixes(of: records)) : []
+    let resources =
+      alert == nil && includesPossible ? narrowed(ids.map { Keys.filing($0) } + numberPrefixes(of: records)) : []
     let filings = ids.map(Self.mergesPrefix) + resources
     _ = try await reader.rows(filings.map { KeyRange(prefix: Key($0)) } + ids.map { Keys.ofPatient($0) } + others)
   }
@@ -169,15 +176,16 @@ struct RecordSearch<Store: KeyValueStore> {
 
   // MARK: Results
 
-  /// Reads the index ranges of several types in one round, instead of two rounds for each. It does nothing for a patient
-  /// with so many calls that the first type would have to wait for the others.
+  /// Prepares a search for several types, by reading their index ranges in one round. Each call's index is then read once
+  /// for all types. For a patient with many calls that is left until after the first type, which must not wait for it.
   mutating func prefetchIndexes(of types: [String]) async {
-    let (rangesMax, prefixes) = (64, prefixes)
-    guard let calls = try? await listedEncounters(), (calls.count + prefixes.count) * (types.count + 1) <= rangesMax
-    else { return }
-    let filings = (types + [R4.Encounter.type]).flatMap { type in prefixes.map { Key("\($0)\(type)/") } }
-    let parts = types.filter { $0 != R4.Encounter.type }.flatMap { type in calls.map { Keys.ofEncounter($0, type) } }
-    _ = try? await reader.rows((filings + parts).map { KeyRange(prefix: $0) })
+    let (callsMax, prefixes) = (64, prefixes)
+    readsWholeCalls = true
+    guard let calls = try? await listedEncounters() else { return }
+    let filings = (types + [R4.Encounter.type]).flatMap { type in
+      prefixes.map { KeyRange(prefix: Key("\($0)\(type)/")) }
+    }
+    _ = try? await reader.rows(filings + (calls.count <= callsMax ? calls.map { Keys.ofEncounter($0) } : []))
   }
 
   /// Searches the same records for another type.
@@ -274,10 +282,11 @@ struct RecordSearch<Store: KeyValueStore> {
     var ranges: [Nation: [KeyRange]] = [:]
     for encounter in encounters {
       for nation in Nation.allCases where !isForAllergies || nation == encounter.home {
-        ranges[nation, default: []].append(KeyRange(prefix: Keys.ofEncounter(encounter, type)))
+        let range = readsWholeCalls ? Keys.ofEncounter(encounter) : KeyRange(prefix: Keys.ofEncounter(encounter, type))
+        ranges[nation, default: []].append(range)
       }
     }
-    return try await reader.names(in: ranges)
+    return try await reader.names(in: ranges).filter { $0.type == type }
   }
 
   /// Returns the resources among `names` that belong to the person, and the Locations that they refer to, which it also
@@ -332,7 +341,7 @@ struct RecordSearch<Store: KeyValueStore> {
         let other = related.first { $0.record.key == owner }
         let isCertain = other?.isCertain ?? true
         found.entries.append(
-          RecordEntry(resource: resource, owner: owner.id, isCertain: isCertain, isOfUnmergedRecord: other != nil))
+          RecordEntry(resource: resource, owner: owner.id, isCertain: isCertain))
         if isCertain { found.resources.append(resource) }
       } else if owner?.home == nil {
         found.doubtful.append("\(resource.type)/\(resource.id)")
@@ -352,7 +361,7 @@ struct RecordSearch<Store: KeyValueStore> {
       for (nation, listed) in try answers.all() where !listed.isEmpty {
         // Two nations may have imported different patients under the same id. Skip this nation's encounters if the id
         // means another person here.
-        guard let meant = ResourceID(id.text), try await reader.person(meant, near: nation) == person else { continue }
+        guard let meant = ResourceID(id.text), isCovered(try await reader.person(meant, near: nation)) else { continue }
         found += listed.map(\.item)
       }
     }

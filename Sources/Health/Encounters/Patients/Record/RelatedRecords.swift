@@ -15,6 +15,8 @@ extension RecordReader {
     /// True if the record was created for a call that has since been linked to the patient, and its details fit the
     /// patient.
     var isCaller: Bool
+    /// True if the record is one of those that the search was given as `suspected`.
+    var isSuspected: Bool
   }
 
   static var relatedMax: Int { 64 }
@@ -78,10 +80,12 @@ extension RecordReader {
         identity.sharesNumberBeyondDoubt(with: record.identity) && identity.contradictions(with: theirs).isEmpty
         && identity.agreesInNumber(with: theirs) ?? !record.identity.verified.isEmpty
       let related = RelatedPatient(
-        record: survivor, isCertain: isByNumber || isCaller && !theirs.isKnown, isCaller: isCaller)
+        record: survivor, isCertain: isByNumber || isCaller && !theirs.isKnown, isCaller: isCaller,
+        isSuspected: suspected.contains(id))
       let place = found.firstIndex { $0.record.key == survivor.key }
       if place == nil { found.append(related) }
       if let place, related.isCertain { found[place] = related }
+      if let place, related.isSuspected { found[place].isSuspected = true }
     }
     return (Self.downgradingAmbiguousMatches(found, for: identity), Array(candidates.dropFirst(examined.count)))
   }
