@@ -25,7 +25,7 @@ slow_tests=(
   'CLITests\.ImportTests/(brokenOff|changedMeanwhile|replacingBrokenOff|queues)\('
   'CLITests\.InflictedLossTests/compare'
   'CLITests\.(Operation)?ParityTests/'
-  'CLITests\.NothingDroppedTests/'
+  'CLITests\.(NothingDropped|FailedRead)Tests/'
   'ClientCoreTests\.PropertyTests/exactlyOnce'
   'EncountersTests\..*/indexes\('
   'EncountersTests\.ContractTests/'

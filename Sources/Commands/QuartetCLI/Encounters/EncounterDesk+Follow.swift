@@ -18,7 +18,7 @@ extension EncounterDesk {
     try noteList()
     async let _ = invocation.store(accesses)
     var lag = WatchLagReporter(console)
-    var places: [ResourceID: String] = [:]
+    var places: [ResourceID: TaskPlace] = [:]
     var shown: (free: [Bool], isBehind: Bool)?
     for try await update in feed {
       let (items, now) = (Array(update.items.prefix(limit)), try update.clusterTime ?? time())
@@ -34,11 +34,13 @@ extension EncounterDesk {
         // reaching the task, and the queue then reports no change.
         let wanted = items.filter {
           let isAbroad: Bool = ![nil, service.nation].contains($0.encounter?.home)
-          return isAbroad || (isDue && places[$0.task] == nil)
+          return isAbroad || (isDue && places[$0.task]?.text == nil)
         }.map(\.task)
         // Ignore a failed read: a call must be shown even if its location is unknown.
-        let found = wanted.isEmpty ? nil : try? await store.places(of: wanted, in: service.nation, timeout: .seconds(1))
-        places.merge(found ?? [:]) { $1 }
+        let found =
+          wanted.isEmpty
+          ? nil : try? await store.placesWithSources(of: wanted, in: service.nation, timeout: .seconds(1))
+        places.merge(found ?? [:]) { known, new in new.text == nil ? known : new }
       }
       guard isDue || places != placesBefore else { continue }
       shown = (free, update.isBehind)
@@ -46,7 +48,8 @@ extension EncounterDesk {
       if invocation.isJSON {
         func names(_ items: [QueueItem]) -> JSONValue { .array(items.map { .string("Task/\($0.task)") }) }
         console.jsonLine([
-          "queue": json(items, at: now, places: service.map { _ in places }), "entered": names(update.entered),
+          "queue": json(items, at: now, places: service.map { _ in places.mapValues(\.line) }),
+          "entered": names(update.entered),
           "changed": names(update.changed), "left": names(update.left), "behind": .bool(update.isBehind),
         ])
       } else {
@@ -55,7 +58,7 @@ extension EncounterDesk {
           lag = WatchLagReporter(console)
         }
         lag.note(isBehind: update.isBehind, through: update.revision)
-        printQueue(items, at: now, places: service.map { _ in places })
+        printQueue(items, at: now, places: service.map { _ in places.mapValues(\.line) })
       }
       if console.isOutputGone { return }
     }

@@ -14,6 +14,18 @@ public struct QueueSummary: Hashable, Sendable {
   public var rank: Int?
 }
 
+/// Where a task's patient is, and what the crew must know before it arrives.
+package struct TaskPlace: Hashable, Sendable {
+  /// Nil if the location could not be read.
+  package var text: String?
+  package var danger: String?
+  package var need: String?
+  /// The resources that these were read from.
+  package var sources: [ResourceID]
+
+  package var line: String { (danger.map { "UNSAFE SCENE (\($0)): " } ?? "") + (text ?? "(could not be read)") }
+}
+
 extension EncounterStore {
   /// Returns all non-empty queues of a nation: ambulance queues first, then callback queues, each sorted by service.
   public func queues(in nation: Nation, timeout: Interval = .seconds(5)) async throws(EncounterError) -> [QueueSummary]
@@ -35,29 +47,26 @@ extension EncounterStore {
   /// Returns the patient's current location for each dispatch task, as the caller described it.
   ///
   /// A danger is shown as a prefix, such as `UNSAFE SCENE (a loose dog): `. Long texts are truncated. A task is omitted
-  /// if it has no location, or if its location could not be read in time.
+  /// if it has no location. A location that could not be read in time is given as `(could not be read)`.
   ///
   /// Reads from another nation time out after a second at most. If that nation is known to be partitioned, the text
   /// comes from a stale read and begins with `last known: `.
   public func places(
     of tasks: [ResourceID], in nation: Nation, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [ResourceID: String] {
-    try await placesWithSources(of: tasks, in: nation, timeout: timeout).mapValues { place in
-      (place.danger.map { "UNSAFE SCENE (\($0)): " } ?? "") + place.text
-    }
+    try await placesWithSources(of: tasks, in: nation, timeout: timeout).mapValues(\.line)
   }
 
-  /// - Returns: for each task, its location text, danger and need, and the ids of the resources that these were read
-  ///   from.
   package func placesWithSources(
     of tasks: [ResourceID], in nation: Nation, timeout: Interval
-  ) async throws(EncounterError) -> [ResourceID: (text: String, danger: String?, need: String?, sources: [ResourceID])]
-  {
+  ) async throws(EncounterError) -> [ResourceID: TaskPlace] {
     let clock = Deadline(timeout)
     var away: Set<Nation> = []
+    var unread: Set<ResourceID> = []
     func bodies(_ type: String, _ ids: [ResourceID]) async throws(EncounterError) -> [ResourceID: JSONValue] {
       let answer = try await details(type, ids, near: nation, clock)
       away.formUnion(answer.away)
+      unread.formUnion(answer.unread)
       return answer.found
     }
     let read = try await bodies(R4.Task.type, tasks).compactMapValues { R4.Task(json: $0) }
@@ -72,23 +81,29 @@ extension EncounterStore {
       task.focus.flatMap { requests[$0]?["locationReference"]?[0]?["display"]?.string?.shortened(to: TextLimit.place) }
     }
     let texts = ids.compactMapValues { places[$0]?.placeText }.merging(displayed) { stored, _ in stored }
-    return Dictionary(
-      uniqueKeysWithValues: texts.map { task, text in
-        let danger = read[task]?.danger.map { $0.text?.shortened(to: TextLimit.place) ?? "no details" }
-        let request = read[task]?.movedTo == nil ? read[task]?.focus : nil
-        let sources = [task, request, ids[task]].compactMap(\.self)
-        let isCurrent = away.isDisjoint(with: sources.compactMap(\.home))
-        return (task, (isCurrent ? text : text.markedAsLastKnown, danger, keyPart(read[task]?.need), sources))
-      })
+    var result: [ResourceID: TaskPlace] = [:]
+    for task in tasks {
+      let request = read[task]?.movedTo == nil ? read[task]?.focus : nil
+      let sources = [task, request, ids[task]].compactMap(\.self)
+      guard texts[task] != nil || !unread.isDisjoint(with: sources) else { continue }
+      let isCurrent = away.isDisjoint(with: sources.compactMap(\.home))
+      result[task] = TaskPlace(
+        text: isCurrent ? texts[task] : texts[task]?.markedAsLastKnown,
+        danger: read[task]?.danger.map { $0.text?.shortened(to: TextLimit.place) ?? "no details" },
+        need: keyPart(read[task]?.need), sources: sources)
+    }
+    return result
   }
 
   /// Reads resources that add details to a list. Ids without a home nation are looked up in `nation`.
   /// - Parameter mustArrive: if true, a timeout in `nation` throws. If false, the unread resources are omitted.
-  /// - Returns: the resources, and the nations that are known to be partitioned, whose resources may be stale.
+  /// - Returns: the resources, the ids whose read failed, and the nations that are known to be partitioned, whose
+  ///   resources may be stale.
   func details(
     _ type: String, _ ids: [ResourceID], near nation: Nation, _ clock: Deadline, mustArrive: Bool = false
-  ) async throws(EncounterError) -> (found: [ResourceID: JSONValue], away: Set<Nation>) {
+  ) async throws(EncounterError) -> (found: [ResourceID: JSONValue], unread: Set<ResourceID>, away: Set<Nation>) {
     var found: [ResourceID: JSONValue] = [:]
+    var unread: Set<ResourceID> = []
     var away: Set<Nation> = []
     let groups = Dictionary(grouping: Set(ids)) { $0.home ?? nation }
     // Read `nation` first, so that an unreachable other nation cannot use up the deadline.
@@ -101,11 +116,12 @@ extension EncounterStore {
       do throws(QuartetError) { try await reader.read(ids.map { Keys.body(type, $0) }, into: &rows) } catch {
         let isOnlyLate = error.code == .deadlineExceeded && !mustArrive
         if home == nation, !isOnlyLate { throw EncounterError(reading: error) }
+        unread.formUnion(ids.filter { rows[Keys.body(type, $0)] == nil })
       }
       for id in ids { found[id] = rows[Keys.body(type, id)].flatMap { resource(type, in: $0, of: home) } }
       if keyspace.absence?.isAway == true { away.insert(home) }
     }
-    return (found, away)
+    return (found, unread, away)
   }
 
   /// Reads many resources in batches. Ids without a home nation are looked up in `nation`. A failed read throws only

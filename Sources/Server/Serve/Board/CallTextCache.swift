@@ -108,15 +108,17 @@ struct CallTextCache: Sendable {
     if ledger.facts.withLock({ $0.failure != nil }) {
       let copies = ledger.guarding(cluster.withStaleReads(outside: nation))
       let old = try? await copies.placesWithSources(
-        of: wanted.filter { found[$0] == nil }, in: nation, timeout: timeout)
+        of: wanted.filter { found[$0]?.text == nil }, in: nation, timeout: timeout)
       for (task, place) in old ?? [:] {
-        found[task] = (place.text.markedAsLastKnown, place.danger, place.need, place.sources)
+        found[task] = place
+        found[task]?.text = place.text?.markedAsLastKnown
       }
     }
     for (task, place) in found {
+      guard let text = place.text else { continue }
       let keyspaces = Set(place.sources.map { "\($0.home ?? nation)" })
       kept[task] = CachedLocation(
-        text: place.text, danger: place.danger, need: place.need, item: items[task], keyspaces: keyspaces)
+        text: text, danger: place.danger, need: place.need, item: items[task], keyspaces: keyspaces)
     }
     places = kept
     placeReads.merge(ledger.readsByKeyspace) { _, newest in newest }
