@@ -30,11 +30,12 @@ struct FailedReadTrial {
   private let ambulances = Service(.england, "RX6")!
   private let clinicians = Service(.england, "Y01")!
   private let later = Instant("2091-01-01T00:00:00Z")!
-  private let number = try! PatientNumber("9434765919")
+  private let number: PatientNumber
 
   /// Fills the cluster by a walk that goes on until there is a resource of each type that the queries need.
   init(seed: UInt64) async throws {
     self.seed = seed
+    number = try PatientNumber("9434765919")
     random = SplitMix64(seed: seed)
     let time = WallTime(milliseconds: now.milliseconds)
     for nation in nations { nation.tellTime { time } }
