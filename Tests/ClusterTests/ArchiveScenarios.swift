@@ -91,7 +91,7 @@ private struct ArchivedCall {
     try await run("encounters check")
     // Compact first, or the key history would still show who wrote the archived rows.
     try await compact()
-    let left = try await record()
+    let left = try await record(exit: 75)
     #expect(!left.export.contains("MedicationDispense") && left.export.contains(allergy))
     #expect(left.history != history && !accesses.allSatisfy(left.accesses.contains))
   }
@@ -130,6 +130,7 @@ private struct ArchivedCall {
     ] {
       let (plain, json) = try await (attempt(line), attempt(line + " --json"))
       #expect(plain.errors.contains("archived") == isArchived, "\(line): \(plain.errors)")
+      #expect(plain.code == (isArchived ? 75 : 0) && json.code == plain.code, "\(line)")
       #expect((json.text + json.errors).contains(#""archived""#) == isArchived, "\(line): \(json.errors)")
     }
     let token = try await run("token create web-\(isArchived) --role records --supplier A --expires 30d")
@@ -234,10 +235,11 @@ private struct ArchivedCall {
 
   // MARK: Commands and files
 
-  private func record() async throws -> (export: String, history: String, accesses: [JSONValue]) {
-    try await (
-      run("fhir export --patient \(patient)"), run("encounter show \(call) --history --json"),
-      json("patient accesses \(patient) --all")["accesses"]?.array ?? []
+  private func record(exit: Int32 = 0) async throws -> (export: String, history: String, accesses: [JSONValue]) {
+    let accesses = try await run("patient accesses \(patient) --all --json", exit: exit)
+    return try await (
+      run("fhir export --patient \(patient)", exit: exit), run("encounter show \(call) --history --json", exit: exit),
+      JSONValue(parsing: Array(accesses.utf8)).elements("accesses")
     )
   }
 
@@ -259,9 +261,9 @@ private struct ArchivedCall {
   }
 
   @discardableResult
-  private func run(_ line: String) async throws -> String {
+  private func run(_ line: String, exit: Int32 = 0) async throws -> String {
     let result = try await attempt(line)
-    guard result.code == 0 else { throw LabFailure("\(line): \(result.text)\(result.errors)") }
+    guard result.code == exit else { throw LabFailure("\(line): \(result.text)\(result.errors)") }
     return result.text
   }
 

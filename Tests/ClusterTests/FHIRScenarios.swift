@@ -57,6 +57,10 @@ extension ClusterScenarios {
           let imported = try await lab.quartet("fhir", "import", file, "--nation", nation, "--source", source)
           #expect(imported.code == 0, "\(imported.errors)")
         }
+        for option in ["--patient", "--encounter"] {
+          let missing = try await lab.quartet("fhir", "export", option, "mistyped")
+          #expect(missing.code != 0 && missing.errors.contains("not-found"), "\(missing.errors)")
+        }
         let both = try await lab.quartet("fhir", "export", "--patient", "same-id")
         #expect(both.code != 0 && both.output.isEmpty, "\(both.text)")
         #expect(suppliers.allSatisfy { both.errors.contains($0.0) }, "\(both.errors)")

@@ -77,13 +77,15 @@ struct FHIRExport {
     let nations = nation.map { [$0] } ?? Nation.allCases
     var parts: [KeyspaceExport] = []
     guard let maxAge else {
-      var (selection, gaps) = try await selection(in: EncounterStore(client, secrets: keys))
+      let store = EncounterStore(client, secrets: keys)
+      var (selection, gaps) = try await selection(in: store)
       gaps.isRecorded = try await record(gaps.subjects, of: nations, client, keys)
       for nation in nations {
         parts.append(
           try await write(
             { client.keyspace("\($0)") }, of: nation, keys, asOf: revision, selection, to: file, after: parts))
       }
+      try await requireSubjects(of: parts, gaps, in: store)
       return (parts, gaps)
     }
     let node = invocation.text("--node")
@@ -93,7 +95,8 @@ struct FHIRExport {
     // Check the age of every keyspace first, so that one that is too stale fails before any output is written.
     var states: [StaleReply<ReadResult.Value>] = []
     for nation in nations { states.append(try await state(of: keyspace(nation), maxAge: maxAge)) }
-    var (selection, gaps) = try await selection(in: EncounterStore(secrets: keys) { keyspace($0) })
+    let store = EncounterStore(secrets: keys) { keyspace($0) }
+    var (selection, gaps) = try await selection(in: store)
     gaps.isRecorded = try await record(gaps.subjects, of: nations, client, keys)
     for (nation, state) in zip(nations, states) {
       // Keep reading from the node that passed the `--max-age` check, but do not apply that limit again. The node's
@@ -105,7 +108,25 @@ struct FHIRExport {
       part.stale = state
       parts.append(part)
     }
+    try await requireSubjects(of: parts, gaps, in: store)
     return (parts, gaps)
+  }
+
+  /// Throws if the export is empty because its patient or encounter does not exist, as after a mistyped id.
+  private func requireSubjects<Store>(
+    of parts: [KeyspaceExport], _ gaps: ExportCoverage, in store: EncounterStore<Store>
+  )
+    async throws
+  {
+    guard parts.map(\.count).reduce(0, +) == 0, gaps.silent.isEmpty, gaps.omissions.isEmpty else { return }
+    for subject in gaps.subjects {
+      switch subject {
+      case .patient(let id, _): _ = try await store.read(R4.Patient.self, id, includingHidden: true, timeout: timeout)
+      case .encounter(let id, _):
+        _ = try await store.read(R4.Encounter.self, id, includingHidden: true, timeout: timeout)
+      case .everybody: break
+      }
+    }
   }
 
   /// Records the export in the access log. Returns false if that fails, or if reads are not logged (`recordsReads`).

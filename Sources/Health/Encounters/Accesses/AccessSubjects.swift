@@ -87,19 +87,3 @@ extension JSONValue {
     PatientReference(in: self).flatMap { $0.record?.isMadeHere == true ? nil : $0.number }
   }
 }
-
-extension Set where Element: Sendable {
-  /// Maps the elements concurrently and omits nil results. Concurrency is limited, so that a large set does not starve
-  /// other requests.
-  func results<Value: Sendable>(of work: @escaping @Sendable (Element) async -> Value?) async -> [Element: Value] {
-    let concurrencyMax = 16
-    return await withTaskGroup(of: (Element, Value?).self) { group in
-      var results: [Element: Value] = [:]
-      for (count, element) in enumerated() {
-        if count >= concurrencyMax, let done = await group.next() { results[done.0] = done.1 }
-        group.addTask { (element, await work(element)) }
-      }
-      return await group.reduce(into: results) { $0[$1.0] = $1.1 }
-    }
-  }
-}

@@ -109,29 +109,35 @@ extension EncounterStore {
   private func restrictedRecords(relatedTo id: ResourceID, _ clock: Deadline) async throws(EncounterError)
     -> [ResourceID]
   {
+    async let linked = outcome { () async throws(EncounterError) in try await records(linkedInPlaceOf: id, clock) }
+    async let own = outcome { () async throws(EncounterError) in try await restrictedRecords(of: id, clock) }
+    let answers = await (own: own, linked: linked)
+    var found = try answers.own.get()
+    guard found.isEmpty else { return found }
+    for other in try answers.linked.get() where found.isEmpty { found = try await restrictedRecords(of: other, clock) }
+    return found
+  }
+
+  /// If this record was created with a call, returns the other records that the call is linked to. Linking may leave
+  /// this record unmerged, and it still holds details that the caller gave about that patient.
+  private func records(linkedInPlaceOf id: ResourceID, _ clock: Deadline) async throws(EncounterError) -> [ResourceID] {
+    guard id.isMadeHere, let home = id.home, let request = try await firstRequest(of: R4.Patient.type, id, clock)
+    else { return [] }
+    let call = ResourceID(home: home, request: request, role: "encounter")
+    return try await records(of: .encounter(call, near: home), clock).filter { $0 != id }
+  }
+
+  private func restrictedRecords(of id: ResourceID, _ clock: Deadline) async throws(EncounterError) -> [ResourceID] {
     var reader = RecordReader(self) { clock.rest }
-    guard let record = try await reader.patient(id) else { return [] }
-    var people = [record]
-    // If this record was created with a call, also check the patient that the call is linked to. Linking may leave this
-    // record unmerged, and it still holds details that the caller gave about that patient.
-    if id.isMadeHere, let request = try await firstRequest(of: R4.Patient.type, id, clock) {
-      let call = ResourceID(home: record.nation, request: request, role: "encounter")
-      for other in try await records(of: .encounter(call, near: record.nation), clock) where other != id {
-        if let linked = try await reader.patient(other) { people.append(linked) }
-      }
-    }
-    for person in people {
-      let survivor = try await reader.person(of: person)
-      // After a merge, a "restricted" label on either record counts, unless the surviving record explicitly lifts the
-      // restriction. That exception is needed because the replaced record cannot be amended to remove its label.
-      let deciding = survivor.resource.deniedAlerts.contains(.restricted) ? [survivor] : [person, survivor]
-      if deciding.contains(where: { $0.resource.alerts.contains(.restricted) }) { return [survivor.id] }
-      let search = try await RecordSearch(self, survivor.id, withRelated: true, having: .restricted, scanning: []) {
-        clock.rest
-      }
-      if !search.related.isEmpty { return search.related.map(\.record.id) }
-    }
-    return []
+    guard let person = try await reader.patient(id) else { return [] }
+    let survivor = try await reader.person(of: person)
+    // After a merge, a "restricted" label on either record counts, unless the surviving record explicitly lifts the
+    // restriction. That exception is needed because the replaced record cannot be amended to remove its label.
+    let deciding = survivor.resource.deniedAlerts.contains(.restricted) ? [survivor] : [person, survivor]
+    if deciding.contains(where: { $0.resource.alerts.contains(.restricted) }) { return [survivor.id] }
+    let search = try await RecordSearch(
+      self, survivor.id, withRelated: true, having: .restricted, scanning: [], reusing: reader, timeout: reader.timeout)
+    return search.related.map(\.record.id)
   }
 }
 

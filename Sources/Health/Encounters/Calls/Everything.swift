@@ -17,23 +17,28 @@ extension EncounterStore {
   /// The types among an encounter's resources that the caller's roles may not read.
   package func withheldTypes(of encounter: ResourceID, timeout: Interval) async throws(EncounterError) -> [String] {
     let clock = Deadline(timeout)
-    var withheld: Set<String> = []
-    for nation in Nation.allCases {
-      var samples: [String: Key] = [:]
+    async let byContext = outcome { () async throws(EncounterError) -> [String] in
+      var reader: RecordReader<Store> = RecordReader(self) { clock.rest }
+      guard let call = try await reader.find(R4.Encounter.type, encounter, near: nil) else { return [] }
+      return try await contextResources(of: call, clock).withheld
+    }
+    let indexed = await Nation.allCases.concurrentMap { nation async throws(EncounterError) -> [String] in
+      var samples: [String: ResourceID] = [:]
       try await scan(Keys.ofEncounter(encounter), of: nation, clock.rest) { row in
-        if let name = row.key.resource(at: nation) { samples[name.type] = Keys.head(name.type, name.id) }
+        if let name = row.key.resource(at: nation) { samples[name.type] = name.id }
       }
-      for (type, key) in samples {
-        do throws(QuartetError) { _ = try await store(of: nation).get(key, options: clock.reading) } catch {
-          if error.code == .unauthorised { withheld.insert(type) }
+      let refused = await Set(samples.map { ResourceName(type: $0, id: $1) }).results { name -> String? in
+        do throws(QuartetError) {
+          _ = try await store(of: nation).get(Keys.head(name.type, name.id), options: clock.reading)
+          return nil
+        } catch {
+          return error.code == .unauthorised ? name.type : nil
         }
       }
+      return Array(refused.values)
     }
-    var reader: RecordReader<Store> = RecordReader(self) { clock.rest }
-    if let call = try await reader.find(R4.Encounter.type, encounter, near: nil) {
-      withheld.formUnion(try await contextResources(of: call, clock).withheld)
-    }
-    return withheld.sorted()
+    let others = await byContext
+    return Set(try indexed.get().joined() + others.get()).sorted()
   }
 
   package func everything(
@@ -53,50 +58,68 @@ extension EncounterStore {
   }
 
   private func contents(
-    of encounter: ResourceID, without types: [String], timeout: Interval, reading isRead: (_ type: String) -> Bool
+    of encounter: ResourceID, without types: [String], timeout: Interval,
+    reading isRead: @escaping @Sendable (_ type: String) -> Bool
   ) async throws(EncounterError) -> (names: [(type: String, id: ResourceID)], resources: [StoredJSON]) {
     let clock = Deadline(timeout)
     let encounter = try await locate(R4.Encounter.type, encounter, timeout: clock.rest)
     let head = try await read(R4.Encounter.self, encounter, includingHidden: true, timeout: clock.rest)
-    var found = [StoredJSON(type: R4.Encounter.type, id: head.id, nation: head.nation, json: head.resource.json)]
-    if let patient = head.resource.patient {
-      do {
-        let located = try await locate(R4.Patient.type, patient, near: head.nation, timeout: clock.rest)
-        if let read = try await readIfSound(R4.Patient.self, located, clock) {
-          found.append(StoredJSON(type: R4.Patient.type, id: read.id, nation: read.nation, json: read.resource.json))
-        }
-      } catch  where error.code == .notFound || error.code == .conflict {
-        // Leave the patient out of the result instead of failing. An imported encounter can refer to a patient who is
-        // not stored (`notFound`), or to an id that exists in several nations (`conflict`).
-      }
-    }
-    var names: [(type: String, id: ResourceID)] = found.map { ($0.type, $0.id) }
+    let call = StoredJSON(type: R4.Encounter.type, id: head.id, nation: head.nation, json: head.resource.json)
     let others = try await namesakes(of: encounter, R4.Encounter.type, timeout: clock.rest)
-    for nation in Nation.allCases where !others.contains(nation) {
-      var parts: [(String, ResourceID)] = []
-      try await scan(Keys.ofEncounter(encounter), of: nation, clock.rest) { row in
-        guard let name = row.key.resource(at: nation) else { return reportDamage(row.key, of: nation) }
-        guard !types.contains(name.type) else { return }
-        names.append((name.type, name.id))
-        if isRead(name.type) { parts.append((name.type, name.id)) }
-      }
-      guard !parts.isEmpty else { continue }
-      let bodies = try await reading { () async throws(QuartetError) in
-        try await store(of: nation).get(parts.map { Keys.body($0.0, $0.1) }, options: clock.reading)
-      }
-      for ((type, id), body) in zip(parts, bodies.value) {
-        if body == nil { reportDamage(Keys.ofEncounter(encounter, type, id), of: nation) }
-        guard let body, let json = resource(type, in: body, of: nation) else { continue }
-        found.append(StoredJSON(type: type, id: id, nation: nation, json: json))
-      }
+    async let patient = outcome { () async throws(EncounterError) in try await self.patient(namedBy: call, clock) }
+    async let byContext = outcome { () async throws(EncounterError) in
+      try await contextResources(of: call, without: types, clock).resources
     }
-    for part in try await contextResources(of: found[0], without: types, clock).resources
-    where !others.contains(part.nation) && part.json.encounterReferred != encounter {
-      names.append((part.type, part.id))
-      found.append(part)
+    async let byIndex = Nation.allCases.filter { !others.contains($0) }.concurrentMap {
+      nation async throws(EncounterError) in
+      try await indexedParts(of: encounter, in: nation, without: types, reading: isRead, clock)
     }
+    let answers = await (patient: patient, byIndex: byIndex, byContext: byContext)
+    let first = try [call] + answers.patient.get()
+    let indexed = try answers.byIndex.get()
+    let last = try answers.byContext.get().filter {
+      !others.contains($0.nation) && $0.json.encounterReferred != encounter
+    }
+    let found: [StoredJSON] = first + indexed.flatMap(\.resources) + last
     let places: [StoredJSON] = try await places(namedBy: found, clock)
-    return (names + places.map { ($0.type, $0.id) }, found + places)
+    var names: [(type: String, id: ResourceID)] = first.map { ($0.type, $0.id) }
+    names += indexed.flatMap(\.names).map { ($0.type, $0.id) }
+    names += (last + places).map { ($0.type, $0.id) }
+    return (names, found + places)
+  }
+
+  /// Returns the call's patient, or nothing. An imported encounter can refer to a patient who is not stored
+  /// (`notFound`), or to an id that exists in several nations (`conflict`).
+  private func patient(namedBy call: StoredJSON, _ clock: Deadline) async throws(EncounterError) -> [StoredJSON] {
+    guard let patient = R4.Encounter(json: call.json)?.patient else { return [] }
+    do {
+      let located = try await locate(R4.Patient.type, patient, near: call.nation, timeout: clock.rest)
+      guard let read = try await readIfSound(R4.Patient.self, located, clock) else { return [] }
+      return [StoredJSON(type: R4.Patient.type, id: read.id, nation: read.nation, json: read.resource.json)]
+    } catch  where error.code == .notFound || error.code == .conflict {
+      return []
+    }
+  }
+
+  /// Returns what one nation's index lists for the encounter, and the resources among them that `isRead` selects.
+  private func indexedParts(
+    of encounter: ResourceID, in nation: Nation, without types: [String], reading isRead: (_ type: String) -> Bool,
+    _ clock: Deadline
+  ) async throws(EncounterError) -> (names: [ResourceName], resources: [StoredJSON]) {
+    var names: [ResourceName] = []
+    try await scan(Keys.ofEncounter(encounter), of: nation, clock.rest) { row in
+      guard let name = row.key.resource(at: nation) else { return reportDamage(row.key, of: nation) }
+      if !types.contains(name.type) { names.append(name) }
+    }
+    let wanted = names.filter { isRead($0.type) }
+    let bodies = try await RecordReader(self) { clock.rest }.rows(wanted.map { Keys.body($0.type, $0.id) }, of: nation)
+    var found: [StoredJSON] = []
+    for (name, body) in zip(wanted, bodies) {
+      if body == nil { reportDamage(Keys.ofEncounter(encounter, name.type, name.id), of: nation) }
+      guard let body, let json = resource(name.type, in: body, of: nation) else { continue }
+      found.append(StoredJSON(type: name.type, id: name.id, nation: nation, json: json))
+    }
+    return (names, found)
   }
 
   /// Returns one nation's resources of a type that refer to the encounter, ordered by id. Corrupt ones are reported and

@@ -57,6 +57,14 @@ struct WholeAnswerTests {
       try await shift.json("encounter", "list", "--patient", "p", "--limit", "7").elements("encounters").count == 7)
   }
 
+  @Test("A list of the calls of a patient who does not exist is an error")
+  func missingPatient() async throws {
+    let missing = "e-gyqcpz2e4hdybb5mft25spvqzr"
+    #expect(try await shift.failure("encounter", "list", "--patient", missing).code == "not-found")
+    try await run(StoreResources(at: .england, [person().json.with("id", "p")]))
+    #expect(try await shift.result("encounter", "list", "--patient", "p").exit == .ok)
+  }
+
   @Test("A patient's calls and whole record cover a certain record, and only name a possible one")
   func certainRecords() async throws {
     let (own, certain, twin) = (

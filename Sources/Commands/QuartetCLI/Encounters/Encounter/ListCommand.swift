@@ -64,6 +64,8 @@ extension EncounterDesk {
       let found: PartialAnswer<(calls: [EncounterFound], warnings: [EncounterWarning])> = try await despiteSilence {
         let (calls, warnings): ([EncounterFound], [EncounterWarning]) = try await $0.encountersAndWarnings(
           of: patient, limit: limit, timeout: timeout)
+        // Check that the patient exists, so that a mistyped id does not read as "no calls".
+        if calls.isEmpty { _ = try await $0.read(R4.Patient.self, patient, includingHidden: true, timeout: timeout) }
         return (calls, try await warnings + $0.archiveWarnings(about: calls.map(\.encounter), timeout: timeout))
       }
       try noteAccess(to: patient)

@@ -47,11 +47,12 @@ struct RecordSearch<Store: KeyValueStore> {
   ///   - includesPossible: if false, ``related`` holds only records that are certainly the person's.
   ///   - suspected: further records to treat as candidates for ``related``.
   ///   - alert: if set, ``related`` holds only records that have this alert.
+  ///   - earlier: a reader of the same request, whose rows need not be read again.
   init(
     _ store: EncounterStore<Store>, _ patient: ResourceID, only type: String? = nil, limit: Int? = nil,
     withRelated: Bool = false, includesPossible: Bool = true, suspected: [ResourceID] = [],
     having alert: PatientAlert? = nil,
-    scanning: [Nation], timeout: @escaping () -> Interval
+    scanning: [Nation], reusing earlier: RecordReader<Store>? = nil, timeout: @escaping () -> Interval
   ) async throws(EncounterError) {
     var located = patient
     do {
@@ -59,7 +60,7 @@ struct RecordSearch<Store: KeyValueStore> {
     } catch  where error.code == .notFound {
       // Continue without a record, because an imported resource may refer to a patient who is not stored.
     }
-    reader = RecordReader(store, timeout: timeout)
+    reader = earlier ?? RecordReader(store, timeout: timeout)
     if let type, let limit { reader.listLimit = (type, limit) }
     self.scanning = scanning
     self.includesPossible = includesPossible
