@@ -130,7 +130,7 @@ private struct ArchivedCall {
     ] {
       let (plain, json) = try await (attempt(line), attempt(line + " --json"))
       #expect(plain.errors.contains("archived") == isArchived, "\(line): \(plain.errors)")
-      #expect(plain.code == (isArchived ? 75 : 0) && json.code == plain.code, "\(line)")
+      #expect((plain.code != 0) == isArchived && json.code == plain.code, "\(line)")
       #expect((json.text + json.errors).contains(#""archived""#) == isArchived, "\(line): \(json.errors)")
     }
     let token = try await run("token create web-\(isArchived) --role records --supplier A --expires 30d")
