@@ -15,7 +15,9 @@ struct RoundTripTests {
   @Test("No everyday read takes more round trips than it is known to need")
   func reads() async throws {
     let keyspaces = Nation.allCases.map { MemoryKeyspace("\($0)") }
-    let store = EncounterStore(secrets: .encryptedDevelopment) { keyspaces[Int($0.rawValue) - 1] }.erased
+    var store = EncounterStore(secrets: .encryptedDevelopment) { keyspaces[Int($0.rawValue) - 1] }.erased
+    // Partition detection sends further reads after a delay in real time.
+    store.watchesAbsence = false
     let caller = try FHIRCaller.with(role: "records", on: store, oversight: AccessRecorder(store))
     let patient = try await caller.create(Sample.patient("9434765919"))
     let opening = Sample.opening(at: "england/X26").with("newPatient", nil).with("patient", .string(patient))
