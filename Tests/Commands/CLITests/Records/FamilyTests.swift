@@ -95,7 +95,7 @@ private struct Families {
     var families = Families(random: SplitMix64(seed: seed))
     for step in 0..<40 { try await families.step(step) }
     let surgery = families.surgery
-    let all = try await surgery.shelf.exported().map { try JSONValue(parsing: Array($0.utf8)) }
+    let all = try await surgery.shelf.export().map { try JSONValue(parsing: Array($0.utf8)) }
     let check = try await surgery.store.check().faults
     #expect(check.filter { !$0.isNote } == [])
     let noted = Set(check.filter { $0.rule == 18 }.flatMap(\.about))
@@ -106,8 +106,12 @@ private struct Families {
       let ids = Set(record.resources.map(\.id))
       let people = families.records.indices.filter { !ids.isDisjoint(with: families.records[$0]) }
       #expect(people.count <= 1, "two people share a record")
-      for resource in record.resources {
+      // A whole record also covers unmerged records that are certainly the person's, so ownership is counted without them.
+      for resource in try await surgery.store.mergedRecord(of: record.patient, timeout: .seconds(600)).resources {
         owners[resource.id.text, default: []].insert(record.patient)
+        #expect(ids.contains(resource.id))
+      }
+      for resource in record.resources {
         guard case let person?? = families.truth[resource.json["code"]?["text"]?.string ?? resource.id.text] else {
           continue
         }
