@@ -88,7 +88,6 @@ extension EncounterDesk {
   /// Reads the prescription items or appointments of a list, and queues access log entries for their patients.
   func orders(_ type: String, _ ids: [ResourceID]) async throws -> [ListedOrder] {
     let orders = try await store.orders(type, ids, timeout: try invocation.timeout())
-    gaps.note(orders.flatMap(\.warnings))
     try noteList()
     for patient in Set(
       orders.compactMap(\.patientID) + orders.flatMap { $0.allergies.map(\.record) + $0.flags.map(\.record) })
