@@ -19,7 +19,7 @@ extension EncounterStore {
     try await release(RowAddress(number.scheme.registry, Keys.claim(ofNumber: secrets.code(of: number))), timeout) { _, _ in true }
   }
 
-  /// Releases a number that an active record has had, and has no longer. Returns false if that is not so, or on any error.
+  /// Releases the claim on a former number of an active record. Returns false for any other number, and on any error.
   func releaseIfCorrected(_ address: RowAddress, timeout: Interval) async -> Bool {
     // A reservation of an unverified number has the form of a source's id, and is never deleted.
     guard !address.key.isOfSourceID else { return false }
