@@ -380,7 +380,7 @@ extension EncounterError {
     let message =
       rule == 3
       ? "another prescription has this number, in '\(home)': use that one"
-      : "another record has this number, in '\(home)': use that one, or merge the two. If that record no longer has the number, release the number first"
+      : "another record has this number, in '\(home)': use that one, or merge the two. If its number was corrected, release the old number first"
     return EncounterError(.duplicate, message, about: [owner], rule: rule)
   }
 }
