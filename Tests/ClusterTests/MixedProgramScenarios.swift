@@ -110,7 +110,7 @@ extension ClusterScenarios.FromRelease {
         #expect(code == 0, "\(words): \(text)")
       }
 
-      _ = try await store.encrypt(timeout: .hangLimit)
+      _ = try await store.context.allowingEachRead(.hangLimit).encrypt()
       for words in commands {
         // Without the key file, 'kv get' shows an encrypted value only as its stored bytes.
         let (code, text) = try await run(words.hasPrefix("kv get") ? words + " --hex" : words)

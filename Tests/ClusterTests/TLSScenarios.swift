@@ -390,7 +390,7 @@ extension ClusterScenarios {
       _ = try await EncounterStore(client, secrets: .development).openCall(at: service)
       let direct = await #expect(throws: EncounterError.self) { try await EncounterStore(client).openCall(at: service) }
       let wrapped = await #expect(throws: EncounterError.self) {
-        let store = EncounterStore { LastKnownKeyspace(client.keyspace("\($0)"), maxAge: .seconds(600), node: nil) }
+        let store = EncounterStore { WrappedKeyspace(store: client.keyspace("\($0)")) }
         return try await store.clusterTime(of: .england)
       }
       #expect(direct?.code == .wrongIndexKeys && wrapped?.code == .wrongIndexKeys)
@@ -431,5 +431,26 @@ extension LabCluster {
     try await body()
     isOver.store(true, ordering: .relaxed)
     try await writer.value
+  }
+}
+
+/// An application's own wrapper, which hides from the encounters library that its client uses TLS.
+private struct WrappedKeyspace: KeyValueStore {
+  let store: Keyspace
+
+  var name: String { store.name }
+
+  func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError) -> Reply<ReadResult.Value> {
+    try await store.read(query, options: options)
+  }
+
+  func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions) async throws(QuartetError)
+    -> StaleReply<ReadResult.Value>
+  {
+    try await store.readStale(query, within: bound, options: options)
+  }
+
+  func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
+    try await store.write(command, options: options)
   }
 }

@@ -22,7 +22,7 @@ struct FHIRCaller: Sendable {
 
   /// Returns a caller that has one role alone, and calls a server's routes in this process.
   static func with(
-    role: String, named name: String = "desk", on store: GuardedStore, oversight: AccessRecorder? = nil,
+    role: String, named name: String = "desk", on store: StoreContext, oversight: AccessRecorder? = nil,
     queues: QueueCache? = nil
   ) throws -> FHIRCaller {
     let caller = Caller(try #require(Principal("a/service/\(name)")))

@@ -144,7 +144,9 @@ extension QuartetCluster {
   /// does during installation. If `encrypts` is set, it enables encryption first.
   func sealIfOwn(_ client: QuartetClient, encrypts: Bool) async throws {
     guard isOwn else { return }
-    if encrypts { _ = try await EncounterStore(client, secrets: .development).encrypt(timeout: .seconds(30)) }
-    _ = try await EncounterStore(client, secrets: .development).sealIndexKeys(timeout: .seconds(30))
+    if encrypts {
+      _ = try await EncounterStore(client, secrets: .development).context.allowingEachRead(.seconds(30)).encrypt()
+    }
+    _ = try await EncounterStore(client, secrets: .development).context.allowingEachRead(.seconds(30)).sealIndexKeys()
   }
 }

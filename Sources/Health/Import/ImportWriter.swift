@@ -4,8 +4,8 @@ import QuartetEncounters
 import QuartetJSON
 
 /// Stores batches of resources, each in one transaction.
-struct ImportWriter<Store: KeyValueStore>: Sendable {
-  let encounters: EncounterStore<Store>
+struct ImportWriter: Sendable {
+  let encounters: StoreContext
   let options: ImportOptions
   let agent: Agent
   let clock: @Sendable () -> Instant

@@ -1,6 +1,6 @@
 import QuartetBase
-public import QuartetClient
-public import QuartetEncounters
+package import QuartetClient
+package import QuartetEncounters
 import QuartetFHIR
 import QuartetJSON
 import QuartetModel
@@ -16,13 +16,13 @@ import QuartetModel
 ///
 /// An id is unique only within its source system. The cluster keeps a map from sources' ids to records, so that the
 /// next import finds the same records. `SourceIDMappingRow` in Encounters explains the rows of this map.
-public struct Importer<Store: KeyValueStore> {
-  typealias Writer = ImportWriter<Store>
+public struct Importer {
+  typealias Writer = ImportWriter
   typealias Group = TaskGroup<Writer.BatchWriteResult>
 
   private let writer: Writer
   /// The `system` keyspace, which stores the import's checkpoint.
-  private let system: Store
+  private let system: any KeyValueStore
   private let options: ImportOptions
   private let onRefusal: (ImportRefusal) -> Void
   private let onProgress: (ImportReport) -> Void
@@ -59,8 +59,8 @@ public struct Importer<Store: KeyValueStore> {
   /// - Parameters:
   ///   - system: the keyspace for the progress of imports.
   ///   - clock: the time that is recorded for stored resources.
-  public init(
-    encounters: EncounterStore<Store>, system: Store, options: ImportOptions, agent: Agent,
+  package init(
+    encounters: StoreContext, system: any KeyValueStore, options: ImportOptions, agent: Agent,
     clock: @escaping @Sendable () -> Instant,
     onRefusal: @escaping (ImportRefusal) -> Void = { _ in }, onProgress: @escaping (ImportReport) -> Void = { _ in }
   ) {
@@ -471,9 +471,9 @@ public struct Importer<Store: KeyValueStore> {
     for (nation, reference) in witnesses {
       let parts = reference.split(separator: "/")
       guard parts.count == 2, let id = ResourceID(String(parts[1])) else { return false }
-      let sought = EncounterStore<Store>.IDLookupQuery(String(parts[0]), id, names: [])
+      let sought = StoreContext.IDLookupQuery(String(parts[0]), id, names: [])
       do throws(EncounterError) {
-        let found = try await writer.encounters.sightings(of: [sought], timeout: options.timeout)
+        let found = try await writer.encounters.allowingEachRead(options.timeout).sightings(of: [sought])
         guard found[0].homes.contains(nation) else { return false }
       } catch {
         throw .encounters(error)

@@ -25,7 +25,7 @@ struct PrescriptionItemInfo: Sendable {
 
 /// Matches Electronic Prescription Service (EPS) messages to stored prescription items. It searches only the patient's
 /// own record, so it cannot match another patient's item.
-struct PrescriptionItemMatcher<Store: KeyValueStore>: Sendable {
+struct PrescriptionItemMatcher: Sendable {
   /// A patient, with the imported resources that mention that patient's prescription items.
   struct PatientPrescriptionGroup: Sendable {
     var record: ResourceID?
@@ -47,12 +47,12 @@ struct PrescriptionItemMatcher<Store: KeyValueStore>: Sendable {
     var reason: String
   }
 
-  private let store: EncounterStore<AnsweringKeyspace<Store>>
+  private let store: StoreContext
   private let timeout: Interval
 
   /// Creates a matcher. It first checks which nations have no quorum, and later uses stale reads for those, as the id
   /// lookup does.
-  init(_ encounters: EncounterStore<Store>, _ options: ImportOptions) async throws(ImportError) {
+  init(_ encounters: StoreContext, _ options: ImportOptions) async throws(ImportError) {
     let silent: [Nation]
     do throws(EncounterError) {
       silent = try await options.retryingWhileUnavailable { () async throws(EncounterError) in
@@ -77,12 +77,12 @@ struct PrescriptionItemMatcher<Store: KeyValueStore>: Sendable {
   }
 
   private func filed(_ type: String, _ owner: PatientPrescriptionGroup) async throws(EncounterError) -> [StoredJSON] {
-    try await store.filed(type, of: owner.record, numbers: owner.numbers, timeout: timeout)
+    try await store.allowingEachRead(timeout).filed(type, of: owner.record, numbers: owner.numbers)
   }
 
   /// Marks a patient's open prescription items as dispensed where a dispense refers to them, and returns warnings for
   /// the user. Call it after everything is stored, because an item and its dispense can arrive in either order.
-  func complete(_ owner: PatientPrescriptionGroup, _ writer: ImportWriter<Store>) async throws(EncounterError)
+  func complete(_ owner: PatientPrescriptionGroup, _ writer: ImportWriter) async throws(EncounterError)
     -> [ItemWarning]
   {
     let items: [MatchableItem] = try await items(of: owner)

@@ -5,7 +5,7 @@ import QuartetJSON
 
 /// Matches imported Electronic Prescription Service (EPS) items to stored items by their item number.
 extension RecordFinder {
-  typealias Matcher = PrescriptionItemMatcher<Store>
+  typealias Matcher = PrescriptionItemMatcher
 
   /// Groups the resources that mention prescription items by patient. Patients must already have been assigned their
   /// records.
@@ -100,7 +100,7 @@ extension RecordFinder {
 
   /// Marks open prescription items as dispensed where a dispense refers to them, and returns the warnings about items.
   /// Call it after everything is stored.
-  func completeItems(_ writer: ImportWriter<Store>) async throws(ImportError) -> [Matcher.ItemWarning] {
+  func completeItems(_ writer: ImportWriter) async throws(ImportError) -> [Matcher.ItemWarning] {
     guard !itemOwners.isEmpty else { return [] }
     let matcher: Matcher = try await Matcher(encounters, options)
     let reason: String =

@@ -116,7 +116,7 @@ extension RecordFinder {
     if let patient = R4.Patient(json: known.stored.body), patient.replacedBy != nil {
       let (encounters, timeout) = (encounters, options.timeout)
       let active = try await queryInChunks([record]) { (part) async throws(EncounterError) in
-        [try await encounters.active(part[0], timeout: timeout)]
+        [try await encounters.within(timeout).active(part[0])]
       }
       record = (active.first ?? nil) ?? record
     }

@@ -4,19 +4,19 @@ import QuartetJSON
 
 /// Resolves a sender's ids and identifiers, for its FHIR transactions and for imports in its name.
 extension RecordFinder {
-  private func lookUp(_ names: [SourceID], of sender: ResourceSender, in directory: EncounterStore<Store>)
+  private func lookUp(_ names: [SourceID], of sender: ResourceSender, in directory: StoreContext)
     async throws(ImportError) -> [ResourcesBySenderID]
   {
     let timeout: Interval = options.timeout
     return try await queryInChunks(names) { (part) async throws(EncounterError) in
-      try await directory.lookUp(part, of: sender, needsAllNations: true, timeout: timeout)
+      try await directory.allowingEachRead(timeout).lookUp(part, of: sender, needsAllNations: true)
     }
   }
 
   /// Resolves references to resources outside the input. Ids that Quartet did not generate are looked up in this
   /// sender's namespace, whatever base URL they have. This stops a sender from looking up another system's ids by using
   /// that system's URL.
-  mutating func findNames(of sender: ResourceSender, in directory: EncounterStore<Store>) async throws(ImportError) {
+  mutating func findNames(of sender: ResourceSender, in directory: StoreContext) async throws(ImportError) {
     let given: Int = catalogue.source(named: sender.source)
     var asked: [Int] = []
     for place in catalogue.names.indices {
@@ -107,11 +107,11 @@ extension RecordFinder {
       else { return nil }
       return (node, catalogue.sourceID(of: patient), record, person)
     }
-    let store: EncounterStore<Store> = encounters
+    let store: StoreContext = encounters
     let timeout: Interval = options.timeout
     let sources: [String?] = try await queryInChunks(new, size: 1) { (chunk) async throws(EncounterError) in
-      let source: String? = try await store.importSource(
-        using: chunk[0].name, in: chunk[0].record.home ?? .england, timeout: timeout
+      let source: String? = try await store.allowingEachRead(timeout).importSource(
+        using: chunk[0].name, in: chunk[0].record.home ?? .england
       ) {
         $0 == chunk[0].record || chunk[0].person.isCertainly(PersonIdentity(patient: $1))
       }
@@ -143,11 +143,11 @@ extension RecordFinder {
       if case .node(let other) = target, !catalogue.nodes[other].isThere { continue }
       parts[RecordPart(patient: patient, type: name.type), default: []].append((node, name))
     }
-    let store: EncounterStore<Store> = encounters
+    let store: StoreContext = encounters
     let timeout: Interval = options.timeout
     return try await queryInChunks(Array(parts), size: 1) { (chunk) async throws(EncounterError) in
-      let lookups: [SourceID: ResourcesBySenderID] = try await store.lookUp(
-        chunk[0].key.type, inRecordOf: chunk[0].key.patient, for: sender, timeout: timeout)
+      let lookups: [SourceID: ResourcesBySenderID] = try await store.allowingEachRead(timeout).lookUp(
+        chunk[0].key.type, inRecordOf: chunk[0].key.patient, for: sender)
       return chunk[0].value.map { ($0.node, lookups[$0.name]?.matches ?? []) }
     }
   }

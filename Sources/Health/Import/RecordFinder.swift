@@ -16,8 +16,8 @@ import QuartetJSON
 /// An electronic prescription (EPS) item is matched by its item number first, and only then by its id.
 ///
 /// A resource that could end up in another patient's record is refused, with all resources that refer to it.
-struct RecordFinder<Store: KeyValueStore> {
-  let encounters: EncounterStore<Store>
+struct RecordFinder {
+  let encounters: StoreContext
   let options: ImportOptions
   let now: Instant
   var catalogue: ImportCatalogue
@@ -51,7 +51,7 @@ struct RecordFinder<Store: KeyValueStore> {
   static var partSize: Int { 100 }
   static var partsMax: Int { 64 }
 
-  init(_ encounters: EncounterStore<Store>, _ options: ImportOptions, _ catalogue: ImportCatalogue, at now: Instant) {
+  init(_ encounters: StoreContext, _ options: ImportOptions, _ catalogue: ImportCatalogue, at now: Instant) {
     self.now = now
     self.encounters = encounters
     self.options = options
@@ -69,7 +69,7 @@ struct RecordFinder<Store: KeyValueStore> {
     let (encounters, timeout) = (encounters, options.timeout)
     if namedRecords == nil {
       hidesNumbers = try await queryInChunks([()]) { (_) async throws(EncounterError) in
-        [try await encounters.isEncrypted(timeout: timeout)]
+        [try await encounters.allowingEachRead(timeout).isEncrypted()]
       }.contains(true)
       if let sender = options.sender { try await findNames(of: sender, in: encounters) } else { try await findNames() }
     }
@@ -132,26 +132,26 @@ struct RecordFinder<Store: KeyValueStore> {
   }
 
   private func sightings(
-    of sought: [EncounterStore<Store>.IDLookupQuery]
-  ) async throws(ImportError) -> [EncounterStore<Store>.IDLookupResult] {
+    of sought: [StoreContext.IDLookupQuery]
+  ) async throws(ImportError) -> [StoreContext.IDLookupResult] {
     let (encounters, timeout) = (encounters, options.timeout)
     return try await queryInChunks(sought) { (part) async throws(EncounterError) in
-      try await encounters.sightings(of: part, timeout: timeout)
+      try await encounters.allowingEachRead(timeout).sightings(of: part)
     }
   }
 
   /// Reads the resources with these ids, each in its home nation.
   private func stored(
     _ records: [(type: String, id: ResourceID)]
-  ) async throws(ImportError) -> [EncounterStore<Store>.CurrentAndFirstVersion?] {
+  ) async throws(ImportError) -> [StoreContext.CurrentAndFirstVersion?] {
     let (encounters, timeout) = (encounters, options.timeout)
-    var found = [EncounterStore<Store>.CurrentAndFirstVersion?](repeating: nil, count: records.count)
+    var found = [StoreContext.CurrentAndFirstVersion?](repeating: nil, count: records.count)
     for nation in Nation.allCases {
       let places = records.indices.filter { records[$0].id.home == nation }
       guard !places.isEmpty else { continue }
       let answers = try await queryInChunks(places.map { records[$0] }, size: 20) {
         (part) async throws(EncounterError) in
-        try await encounters.stored(part, at: nation, timeout: timeout)
+        try await encounters.allowingEachRead(timeout).stored(part, at: nation)
       }
       for (place, answer) in zip(places, answers) { found[place] = answer }
     }
@@ -190,20 +190,20 @@ struct RecordFinder<Store: KeyValueStore> {
   private func people(with numbers: [PatientNumber]) async throws(ImportError) -> [[StoredPerson]] {
     let (encounters, timeout) = (encounters, options.timeout)
     return try await queryInChunks(numbers, size: 1) { (part) async throws(EncounterError) in
-      [try await encounters.people(with: part[0], releases: true, timeout: timeout)]
+      [try await encounters.within(timeout).people(with: part[0], releases: true)]
     }
   }
 
-  private func sought(_ name: ImportCatalogue.SourceResourceName) -> EncounterStore<Store>.IDLookupQuery? {
+  private func sought(_ name: ImportCatalogue.SourceResourceName) -> StoreContext.IDLookupQuery? {
     if name.id.hasPrefix("?") {
       // This name is a search query, such as `?identifier=…`. A FHIR conditional create derives its resource's id from
       // its query, so derive the same id here and look that up.
       let id = BundleLinks.id(of: .object([]), type: name.type, condition: String(name.id.dropFirst()))
       let renamed = SourceID(source: "", type: name.type, id: id)
-      return ResourceID(id).map { EncounterStore<Store>.IDLookupQuery(name.type, $0, names: [renamed]) }
+      return ResourceID(id).map { StoreContext.IDLookupQuery(name.type, $0, names: [renamed]) }
     }
     let source = SourceID(source: catalogue.sources[name.source], type: name.type, id: name.id)
-    return ResourceID(name.id).map { EncounterStore<Store>.IDLookupQuery(name.type, $0, names: [source]) }
+    return ResourceID(name.id).map { StoreContext.IDLookupQuery(name.type, $0, names: [source]) }
   }
 
   private func number(askedFor name: ImportCatalogue.SourceResourceName) -> PatientNumber? {
@@ -213,7 +213,7 @@ struct RecordFinder<Store: KeyValueStore> {
     return PatientNumber.Scheme(system: asked.system).flatMap { try? PatientNumber(asked.value, as: $0) }
   }
 
-  private func finding(of name: ImportCatalogue.SourceResourceName, _ sighting: EncounterStore<Store>.IDLookupResult)
+  private func finding(of name: ImportCatalogue.SourceResourceName, _ sighting: StoreContext.IDLookupResult)
     -> ImportCatalogue.NameLookupResult
   {
     if let record = sighting.linked.compactMap({ $0 }).first { return .record(record) }
@@ -242,7 +242,7 @@ struct RecordFinder<Store: KeyValueStore> {
     for start in stride(from: 0, to: nodes.count, by: Self.partSize * Self.partsMax) {
       let part = nodes[start..<min(start + Self.partSize * Self.partsMax, nodes.count)]
         .filter { catalogue.nodes[$0].refusal == nil }
-      let sightings: [EncounterStore<Store>.IDLookupResult] =
+      let sightings: [StoreContext.IDLookupResult] =
         if let namedRecords {
           part.map { .init(linked: [namedRecords[$0]]) }
         } else if let sender = options.sender {
@@ -282,14 +282,14 @@ struct RecordFinder<Store: KeyValueStore> {
   /// A stored resource that an imported resource's id may refer to.
   struct CandidateRecord {
     var record: ResourceID
-    var stored: EncounterStore<Store>.CurrentAndFirstVersion
+    var stored: StoreContext.CurrentAndFirstVersion
     /// True if the record was found through the stored mapping of source ids, rather than by merely having the same id.
     var isMeant: Bool
   }
 
-  private func sought(_ node: ImportCatalogue.ResourceNode) -> EncounterStore<Store>.IDLookupQuery {
+  private func sought(_ node: ImportCatalogue.ResourceNode) -> StoreContext.IDLookupQuery {
     guard let id = ResourceID(node.id) else { preconditionFailure("a validated resource has an invalid id") }
-    return EncounterStore<Store>.IDLookupQuery(
+    return StoreContext.IDLookupQuery(
       node.type, id, names: id.isMadeHere ? [] : [catalogue.sourceID(of: node)])
   }
 

@@ -1,12 +1,12 @@
 import QuartetBase
-package import QuartetClient
+import QuartetClient
 package import QuartetEncounters
 import QuartetIdentifiers
 package import QuartetJSON
 
 /// Plans the writes of a FHIR transaction, matching resources to records by the same rules as a bulk import. It stores
 /// no resources itself. The planned writes must all be in one nation, so that they are atomic.
-package struct TransactionPlanner<Store: KeyValueStore> {
+package struct TransactionPlanner {
   private let entries: [FHIRTransactionEntry]
   private let uris: [Set<String>]
   private let request: Request
@@ -19,8 +19,8 @@ package struct TransactionPlanner<Store: KeyValueStore> {
   ///   - store: accesses the cluster with the caller's permissions.
   ///   - directory: accesses the cluster with the server's permissions, to translate the sender's ids.
   package init(
-    _ entries: [FHIRTransactionEntry], of request: Request, base: String, store: EncounterStore<Store>,
-    directory: EncounterStore<Store>
+    _ entries: [FHIRTransactionEntry], of request: Request, base: String, store: StoreContext,
+    directory: StoreContext
   ) async throws(EncounterError) {
     self.entries = entries
     uris = entries.map { Set(ReferenceScanner.uris(in: $0.resource)) }
@@ -43,7 +43,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
       throw ResourcesBySenderID.tooMany
     }
     let order: [Int] = catalogue.setLevels()
-    var finder: RecordFinder<Store> = RecordFinder(store, options, catalogue, at: request.at)
+    var finder: RecordFinder = RecordFinder(store, options, catalogue, at: request.at)
     finder.namedRecords = entries.map { $0.match?.record }
     finder.unnamedNodes = Set(entries.indices.filter { entries[$0].name?.isIdentifier != false })
     do {

@@ -56,7 +56,7 @@ package final class FHIRServer: Sendable {
   private static let unfinishedBytesMax: Int = 128 << 20
 
   private let settings: Settings
-  private let cluster: GuardedStore
+  private let cluster: StoreContext
   let callers: Authenticator?
   private let restores: RestoreDetector
   private let board: BoardEndpoint
@@ -90,8 +90,8 @@ package final class FHIRServer: Sendable {
   ) {
     self.settings = settings
     self.log = log
-    let store = EncounterStore(client, secrets: settings.indexKeys)
-    cluster = store.erased
+    let store = StoreContext(client, secrets: settings.indexKeys)
+    cluster = store
     let openID: OpenIDVerifier? = settings.credentials.flatMap { credentials in
       settings.openID.map { OpenIDVerifier($0, credentials: credentials) }
     }
@@ -99,7 +99,7 @@ package final class FHIRServer: Sendable {
       Authenticator(system: system ?? client.keyspace("system"), server: $0, openID: openID, rules: settings.rules)
     }
     restores = RestoreDetector(client)
-    queues = QueueCache { store.stores[Int($0.rawValue) - 1] }
+    queues = QueueCache { client.keyspace($0.description) }
     self.survey = survey
     let warn: @Sendable (String) -> Void = { log(LogLine(.warning, $0)) }
     let journal = settings.journalDirectory.map { AccessJournal(in: $0, keys: settings.indexKeys, report: warn) }
@@ -204,7 +204,9 @@ package final class FHIRServer: Sendable {
       let nodes = await survey()
       troubles.note(lackOfRoom: nodes.lackOfRoom)
       for line in health.note(nodes, at: Clock.now()) { log(line) }
-      if let reply = try? await cluster.store(of: .england).stale(maxAge: .seconds(3_600)).get(Keys.lastArchiveRun) {
+      if let reply = await cluster.unlessFailed({
+        try await cluster.store(of: .england).stale(maxAge: .seconds(3_600)).get(Keys.lastArchiveRun)
+      }) {
         lastArchiveRun.withLock { $0 = Int64(String(decoding: reply.staleValue?.value?.bytes ?? [], as: UTF8.self)) }
       }
       try? await Task.sleep(for: .seconds(3))
@@ -226,7 +228,7 @@ package final class FHIRServer: Sendable {
     var wasFailing: Bool = false
     while (try? await Task.sleep(for: .milliseconds(Int.random(in: 8_000...12_000)))) != nil {
       let report = await reconciler.run(timeout: settings.timeout)
-      let copied = await cluster.copyPendingDetails(in: nation, by: agent, timeout: settings.timeout).copied
+      let copied = await cluster.allowingEachRead(settings.timeout).copyPendingDetails(in: nation, by: agent).copied
       guard !Task.isCancelled else { return }
       if copied > 0 { log(LogLine(.info, "\(nation): patients' details copied to other nations' records: \(copied)")) }
       if report.repaired > 0 {

@@ -4,11 +4,11 @@ import Synchronization
 
 /// Finds out why operations fail in a nation, for `/readyz` and the board.
 final class NationHealthCheck: Sendable {
-  private let cluster: GuardedStore
+  private let cluster: StoreContext
   /// The reason why each keyspace refuses writes for lack of space, by keyspace name.
   private let lackOfRoom = Mutex<[String: String]>([:])
 
-  init(cluster: GuardedStore) { self.cluster = cluster }
+  init(cluster: StoreContext) { self.cluster = cluster }
 
   /// Stores the nodes' latest reports of low space. They are fetched in the background, because that may take seconds,
   /// which is too long for a readiness probe.
@@ -17,7 +17,7 @@ final class NationHealthCheck: Sendable {
   /// Returns why operations fail in a nation that can still be read: a key fingerprint mismatch or low space. Otherwise
   /// nil.
   func cause(in nation: Nation) async -> String? {
-    let mismatch = try? await cluster.sealMismatch(in: nation, timeout: .seconds(1))
+    let mismatch = await cluster.unlessFailed { try await cluster.within(.seconds(1)).sealMismatch(in: nation) }
     return mismatch?.message ?? lackOfRoom.withLock { $0[nation.description] }
   }
 
@@ -26,7 +26,7 @@ final class NationHealthCheck: Sendable {
   ///
   /// Full disks are reported but do not make it unready: it still serves reads, and no other server would do better.
   func readiness() async throws(EncounterError) -> ReadinessReport {
-    let survey = try await cluster.surveySeals(timeout: .seconds(1))
+    let survey = try await cluster.within(.seconds(1)).surveySeals()
     var report = ReadinessReport(troubles: survey.silent.map { ($0, "'\($0)' does not answer") })
     for nation in Nation.allCases {
       let mismatch = survey.mismatches.first { $0.nation == nation }

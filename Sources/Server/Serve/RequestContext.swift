@@ -16,7 +16,7 @@ struct RequestContext: Sendable {
   var pass: AuthenticatedCaller?
   /// The absolute address of `/fhir/R4`.
   let base: String
-  var cluster: GuardedStore
+  var cluster: StoreContext
   var timeout: Interval
   var oversight: AccessRecorder?
   var queues: QueueCache?
@@ -74,27 +74,30 @@ struct RequestContext: Sendable {
     pins: [String: Revision] = [:], without silent: [Nation] = [], page: PagingParameters? = nil,
     _ read: (FHIRReader) async throws -> FHIRReader.ReadResponse
   ) async throws -> HTTPResponse {
-    func unmasked(_ store: GuardedStore, within timeout: Interval) async throws -> (
-      answer: FHIRReader.ReadResponse, withheld: [String: RestrictionStatus], ledger: ReadTracker
+    func unmasked(_ cluster: StoreContext, within timeout: Interval) async throws -> (
+      answer: FHIRReader.ReadResponse, withheld: [String: RestrictionStatus], reader: FHIRReader
     ) {
-      let ledger = ReadTracker(pass, pins: pins)
+      // The restriction check shares the cache, because it reads many of the same rows.
+      let store = cluster.within(timeout).caching()
+      let (notes, snapshot) = (ResponseNotes(), ReadSnapshot(pins: pins))
       for text in page?.warnings ?? [] {
-        ledger.facts.withLock { $0.issues.append(.warning("not-supported", code: "ignored", text)) }
+        notes.facts.withLock { $0.issues.append(.warning("not-supported", code: "ignored", text)) }
       }
-      let guarded = ledger.guarding(silent.isEmpty ? store : store.without(silent).erased)
+      let (guarded, gaps) = store.without(silent).guarded(by: pass).pinned(to: snapshot).observed()
       let reader = FHIRReader(
-        call: self, unpinned: store, store: guarded, ledger: ledger, base: base, timeout: timeout, silent: silent)
-      let answer = try await ledger.whole { try await read(reader) }
-      var disclosure = ledger.facts.withLock { $0.disclosure }
+        call: self, unpinned: store, store: guarded, gaps: gaps, snapshot: snapshot, notes: notes, base: base,
+        timeout: timeout, silent: silent)
+      let answer = try await gaps.requiringNone { try await read(reader) }
+      var disclosure = notes.facts.withLock { $0.disclosure }
       if !pins.isEmpty { disclosure.isOfPast = true }
       return (
-        answer, try await disclosure.withheld(from: self, in: store, isSearch: answer.json.isSearchResult), ledger
+        answer, try await disclosure.withheld(from: self, in: store, isSearch: answer.json.isSearchResult), reader
       )
     }
     func fresh(within timeout: Interval) async throws -> HTTPResponse {
-      let (answer, withheld, ledger) = try await unmasked(cluster, within: timeout)
-      if let page, ledger.facts.withLock({ $0.disclosure.list?.isQueue == true }) {
-        return try await self.answer(queue: answer, page, ledger, withheld: withheld)
+      let (answer, withheld, reader) = try await unmasked(cluster, within: timeout)
+      if let page, reader.notes.facts.withLock({ $0.disclosure.list?.isQueue == true }) {
+        return try await self.answer(queue: answer, page, reader, withheld: withheld)
       }
       return FHIRReader.ReadResponse(json: answer.json.masking(withheld), headers: answer.headers).response
     }
@@ -113,7 +116,7 @@ struct RequestContext: Sendable {
       guard Problem(error).status == .serviceUnavailable else { throw error }
     }
     var known = try await cluster.lastKnown(maxAge: .milliseconds(Int64(maxAge))) {
-      let (answer, withheld, _) = try await unmasked($0.erased, within: timeout)
+      let (answer, withheld, _) = try await unmasked($0, within: timeout)
       return FHIRReader.ReadResponse(json: answer.json.masking(withheld), headers: answer.headers)
     }
     let age = "\(known.isAgeLeast ? "at least" : "at most") \(known.age.milliseconds) ms"
@@ -145,13 +148,13 @@ struct RequestContext: Sendable {
     order.isNew = given == nil
     order.refusal = refusalOfRequestID
     order.ignoresMemberOrder = true
-    let ledger = ReadTracker(pass, pins: nil)
+    let (store, gaps) = cluster.guarded(by: pass).observed()
     var response: HTTPResponse
     do {
-      response = try await write(FHIRWriter(call: self, store: ledger.guarding(cluster), request: order))
+      response = try await write(FHIRWriter(call: self, store: store, request: order))
     } catch {
       var problem = Problem(error)
-      if problem.status == .serviceUnavailable, var refusal = ledger.facts.withLock({ $0.refusal }) {
+      if problem.status == .serviceUnavailable, var refusal = gaps.forbidden {
         refusal.outcome = problem.outcome
         problem = refusal
       }

@@ -144,7 +144,7 @@ struct DamagedListTests {
   @Test("Units are not listed without their status if their tasks do not come in time")
   func lateTasks() async throws {
     _ = try await attendedTask()
-    let store = region.store.over { LateKeyspace(store: $1) }
+    let store = EncounterStore { LateKeyspace(store: region.keyspace($0)) }
     await #expect(throws: EncounterError.self) { try await store.busyUnits(of: Region.ambulance) }
   }
 
@@ -163,11 +163,11 @@ struct DamagedListTests {
     let ofItems = await #expect(throws: EncounterError.self) { try await store.prescription("P1", .paper) }
     let ofCall = await #expect(throws: EncounterError.self) { try await store.everything(of: call) }
     #expect(ofItems?.code == .damaged && ofCall?.code == .damaged)
-    let log = CorruptRowLog()
+    let log = GapLog()
     let telling = store.reportingDamage { log.note($0) }
     #expect(try await telling.prescription("P1", .paper).count == 1)
     #expect(try await telling.everything(of: call).count { $0.type == R4.MedicationRequest.type } == 1)
-    #expect(log.rows.map(\.key) == [key])
+    #expect(log.damaged.map(\.key) == [key])
   }
 
   @Test("Long rows in a queue are cut short, also on its later pages")

@@ -95,7 +95,7 @@ final class Region: Sendable {
   func get(_ target: String) async -> (status: Int, text: String) {
     let parts = target.split(separator: "?").map(String.init)
     let request = HTTPRequest(method: .get, path: "/" + parts[0], query: parts.dropFirst().first)
-    let call = RequestContext(request: request, pass: nil, base: "", cluster: store.erased, timeout: .seconds(600))
+    let call = RequestContext(request: request, pass: nil, base: "", cluster: store.context, timeout: .seconds(600))
     let response: HTTPResponse
     do { response = try await call.answer(request.pathSegments ?? []) } catch { response = Problem(error).response }
     return (response.status.code, String(decoding: response.body, as: UTF8.self))
@@ -104,7 +104,7 @@ final class Region: Sendable {
   /// Returns the JSON of the server-sent event that the service's dispatch board would receive.
   func board(of service: Service = Region.ambulance) async throws -> JSONValue {
     var view = BoardSnapshot()
-    await view.refresh(service, from: store)
+    await view.refresh(service, from: store.context)
     return try JSONValue(parsing: Array(view.event(for: nil).dropFirst("data: ".utf8.count)))
   }
 }

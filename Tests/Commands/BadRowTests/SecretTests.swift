@@ -23,7 +23,7 @@ struct SecretTests {
     _ = try await server.clusterTime(of: .england)
     func refusal(of name: String) async throws -> EncounterError? {
       let pass = AuthenticatedCaller(caller: Caller(try #require(Principal(name))), rules: rules)
-      let store = ReadTracker(pass, pins: nil).guarding(server.erased)
+      let store = server.context.guarded(by: pass)
       return await #expect(throws: EncounterError.self) {
         try await store.perform(
           UpgradePriority(of: task, to: Priority(.england, "C1")!, reason: "x"), as: region.request)

@@ -13,7 +13,9 @@ import Testing
     keyspace.intercept { _ in .refused }
     let (said, saying) = AsyncStream<String>.makeStream()
     let console = Console(output: { _ in }, errors: { saying.yield(String(decoding: $0, as: UTF8.self)) })
-    let calls = Task { await DevCalls(console: console).run(perMinute: 1, in: EncounterStore { _ in keyspace }) }
+    let calls = Task {
+      await DevCalls(console: console).run(perMinute: 1, in: StoreContext(secrets: .development) { _ in keyspace })
+    }
     let line = await said.first { _ in true }
     calls.cancel()
     await calls.value

@@ -22,9 +22,9 @@ struct Shelf {
     store = EncounterStore { nations[Int($0.rawValue) - 1] }
   }
 
-  func importer(_ options: ImportOptions = ImportOptions()) -> Importer<MemoryKeyspace> {
+  func importer(_ options: ImportOptions = ImportOptions()) -> Importer {
     Importer(
-      encounters: store, system: system, options: options,
+      encounters: store.context, system: system, options: options,
       agent: Agent(user: "tests", role: "import", organisation: "", software: "tests 1"), clock: { Self.now })
   }
 

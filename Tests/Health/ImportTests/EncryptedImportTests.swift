@@ -23,7 +23,7 @@ struct EncryptedImportTests {
   @Test(
     "No key gives away a number that a source uses as an id", arguments: [[], ["supplier"], ["https://a.example/fhir"]])
   func numberAsID(sources: [String]) async throws {
-    _ = try await shelf.store.encrypt(timeout: .seconds(60))
+    _ = try await shelf.store.context.allowingEachRead(.seconds(60)).encrypt()
     #expect(try await shelf.take(input, from: sources).isAllIn)
     let stored = resourceKeys
     let guess = ResourceID(home: .england, SourceID(source: sources.first ?? "", type: "Patient", id: number))
@@ -41,19 +41,19 @@ struct EncryptedImportTests {
   func repeated(sources: [String]) async throws {
     try await shelf.take(input, from: sources)
     let stored = resourceKeys
-    _ = try await shelf.store.encrypt(timeout: .seconds(60))
+    _ = try await shelf.store.context.allowingEachRead(.seconds(60)).encrypt()
     #expect(try await shelf.take(input, from: sources).isAllIn && resourceKeys == stored)
     #expect(try await shelf.store.check().faults.map(\.isNote) == (sources.isEmpty ? [true] : []))
   }
 
   @Test("An export refuses encrypted values, and writes those of the opened keyspace")
   func export() async throws {
-    _ = try await shelf.store.encrypt(timeout: .seconds(60))
+    _ = try await shelf.store.context.allowingEachRead(.seconds(60)).encrypt()
     try await shelf.take(input)
     let raw = Exporter<MemoryKeyspace>(selection: .init(), timeout: .seconds(60), write: { _ in })
     await #expect(throws: EncounterError.self) { try await raw.export(shelf.nations[0], asOf: .zero) }
     var text = ""
-    let opened = Exporter<EncryptedKeyspace<MemoryKeyspace>>(
+    let opened = Exporter<EncryptedKeyspace>(
       selection: .init(), timeout: .seconds(60), write: { text += String(decoding: $0, as: UTF8.self) })
     #expect(
       try await opened.export(shelf.store.store(of: .england), asOf: .zero).count == 3 && text.contains("Mockley"))

@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetClient
+import QuartetEncounters
 import QuartetHTTP
 import QuartetJSON
 import QuartetModel
@@ -37,8 +38,8 @@ struct AccountLimitTests {
         by: server, ["sub": subject, "iat": .integer(now), "exp": .integer(now + 600)])
       let pass = try callers.admit(
         HTTPRequest(method: .get, path: "/", headers: ["authorization": "Bearer \(session)"]))
-      let keyspace = PermissionCheckedKeyspace(
-        store: MemoryKeyspace("england"), ledger: ReadTracker(pass, pins: nil), contacts: nil)
+      let keyspace = StoreContext(secrets: .development) { MemoryKeyspace("\($0)") }.guarded(by: pass).store(
+        of: .england)
       try await keyspace.put("r/Task/1", Value([UInt8](repeating: 0, count: bytes)))
     }
     // The store refuses a value of this size, but it has used a minute of the quota by then.

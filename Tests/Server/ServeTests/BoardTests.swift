@@ -19,7 +19,7 @@ struct BoardTests {
     by: Agent(user: "u", role: "", organisation: "", software: "s"), at: Instant("2026-01-10T09:30:00Z")!)
 
   private var store: EncounterStore<MemoryKeyspace> { EncounterStore { keyspaces[Int($0.rawValue) - 1] } }
-  private var handler: FHIRCaller { get throws { try .with(role: "records", on: store.erased) } }
+  private var handler: FHIRCaller { get throws { try .with(role: "records", on: store.context) } }
 
   /// Returns the permissions of a caller with this role. The test role `radio` is a dispatcher who may not read
   /// encounters, and `english` is one who is limited to England.
@@ -45,14 +45,14 @@ struct BoardTests {
 
   private func details(of task: ResourceID, as role: String = "dispatch") async throws -> JSONValue {
     let call = RequestContext(
-      request: HTTPRequest(method: .get, path: "/board/call"), pass: try pass(role), base: "", cluster: store.erased,
+      request: HTTPRequest(method: .get, path: "/board/call"), pass: try pass(role), base: "", cluster: store.context,
       timeout: .seconds(60))
     return try await CallDetailsBuilder(call).json(of: task, near: .england)
   }
 
   private func event(as role: String = "dispatch", of service: Service? = nil) async throws -> JSONValue {
     var view = BoardSnapshot()
-    await view.refresh(service ?? self.service, from: store)
+    await view.refresh(service ?? self.service, from: store.context)
     return try JSONValue(parsing: Array(view.event(for: try pass(role)).dropFirst("data: ".count)))
   }
 
@@ -74,7 +74,7 @@ struct BoardTests {
     for _ in 0..<OtherCalls.pageLength { try await handler.does("Encounter/$openEncounter", Sample.opening()) }
     try await handler.does("Task/\(stoodDown)/$standDown", ["reason": "111 to ring back"])
     let (reader, (changes, waker)) = (OtherCallsReader(of: own), AsyncStream<Void>.makeStream())
-    let reading = Task { [store] in await reader.keepReading(from: store, waking: waker) { [1, 2] } }
+    let reading = Task { [store] in await reader.keepReading(from: store.context, waking: waker) { [1, 2] } }
     defer { reading.cancel() }
     for await _ in changes { break }
     let calls = await reader.latest(besides: OtherCalls.Queued())
@@ -95,7 +95,7 @@ struct BoardTests {
 
     let context = RequestContext(
       request: HTTPRequest(method: .get, path: "/board/call"), pass: try pass("dispatch"), base: "",
-      cluster: store.erased,
+      cluster: store.context,
       timeout: .seconds(60))
     let details = try await CallDetailsBuilder(context).json(
       of: #require(ResourceID(id)), type: "Encounter", near: .england)

@@ -74,7 +74,7 @@ struct FetchedCallTests {
   @Test("Whatever refers to what, a role gets exactly what it may read and is not another's", arguments: 1...UInt64(16))
   func references(seed: UInt64) async throws {
     var random = SplitMix64(seed: seed)
-    let records = try FHIRCaller.with(role: "records", on: store.erased)
+    let records = try FHIRCaller.with(role: "records", on: store.context)
     let request = try await records.get(
       #require(records.get(records.requestAmbulance())["focus"]?["reference"]?.string))
     let strangersAddress = try #require(request["locationReference"]?[0]?["reference"]?.string)
@@ -90,7 +90,7 @@ struct FetchedCallTests {
     for resource in Self.includable { try await add([linked(resource)], at: random.oneIn(3) ? .wales : .england) }
 
     for role in ["records", "dispatch", "prescribing"] {
-      let caller = try FHIRCaller.with(role: role, on: store.erased)
+      let caller = try FHIRCaller.with(role: role, on: store.context)
       let fetched = try await fetch("Encounter/call/$everything?_count=\(1 + random.below(7))", by: caller)
       let referred = Set(fetched.resources.values.flatMap(\.references))
       #expect(referred.subtracting(fetched.resources.keys) == fetched.leftOut)
@@ -111,21 +111,21 @@ struct FetchedCallTests {
     let patient = Self.resource("Patient/own").with("meta", ["security": [["code": "R"]]])
     let names = ["Medication/a", "Condition/own", "Practitioner/missing"]
     try await add([patient, Self.call, referring(Self.parts[0], to: names)] + Self.includable.dropLast())
-    let oversight = AccessRecorder(store.erased)
-    let caller = try FHIRCaller.with(role: "records", on: store.erased, oversight: oversight)
+    let oversight = AccessRecorder(store.context)
+    let caller = try FHIRCaller.with(role: "records", on: store.context, oversight: oversight)
     let masked = try await fetch("Encounter/call/$everything", by: caller)
     #expect(masked.text.contains("suppressed") && !names.contains { masked.text.contains($0) })
     let opened = try await fetch("Encounter/call/$everything", by: caller, ["x-break-glass: catching up"])
     #expect(opened.included == Set(names.prefix(2)) && opened.leftOut == [names[2]])
     try await oversight.log.flush(timeout: .seconds(600))
     #expect(
-      try await FHIRCaller.with(role: "auditor", on: store.erased).get("AuditEvent?patient=own").text().contains(
+      try await FHIRCaller.with(role: "auditor", on: store.context).get("AuditEvent?patient=own").text().contains(
         "1 Condition"))
   }
 
   @Test("A booking brings its slot and schedule from another nation")
   func booking() async throws {
-    let caller = try FHIRCaller.with(role: "records", on: store.erased)
+    let caller = try FHIRCaller.with(role: "records", on: store.context)
     let published = try await caller.does("Slot/$publishSlots", Sample.slots(1).with("nation", "wales"))
     let call = try await caller.open()
     try await caller.does(
@@ -138,7 +138,7 @@ struct FetchedCallTests {
   func limit() async throws {
     let staff = (0...500).map { "Practitioner/p\($0)" }
     try await add([Self.resource("Patient/own"), referring(Self.call, to: staff)] + staff.map { Self.resource($0) })
-    let fetched = try await fetch("Encounter/call/$everything", by: .with(role: "records", on: store.erased))
+    let fetched = try await fetch("Encounter/call/$everything", by: .with(role: "records", on: store.context))
     #expect(fetched.included.count == 500 && fetched.included.union(fetched.leftOut) == Set(staff))
   }
 }

@@ -11,7 +11,7 @@ import Testing
 struct InputLimitTests {
   private let caller: FHIRCaller
 
-  init() throws { caller = try .with(role: "call-handling", on: EncounterStore { MemoryKeyspace("\($0)") }.erased) }
+  init() throws { caller = try .with(role: "call-handling", on: EncounterStore { MemoryKeyspace("\($0)") }.context) }
 
   @Test("Each field of a bundle's entry has a limit", arguments: ["batch", "transaction"])
   func entries(type: String) async throws {

@@ -91,7 +91,7 @@ struct LongRecordTests {
 
   private func page(_ path: String) async throws -> (bundle: JSONValue, read: Meter.Counts) {
     meter.counts.withLock { $0 = Meter.Counts() }
-    let caller: FHIRCaller = try .with(role: "records", on: store.erased)
+    let caller: FHIRCaller = try .with(role: "records", on: store.context)
     return (try await caller.get(String(path.trimmingPrefix("/"))), meter.counts.withLock { $0 })
   }
 

@@ -16,15 +16,15 @@ import Testing
 @Suite("Who has looked, and break-glass")
 struct OversightTests {
   private let keyspaces = Nation.allCases.map { MemoryKeyspace("\($0)") }
-  private let store: GuardedStore
+  private let store: StoreContext
   private let oversight: AccessRecorder
   private let number = "9434765919"
 
   init() throws {
-    store = EncounterStore(secrets: .encryptedDevelopment) { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }.erased
+    store = EncounterStore(secrets: .encryptedDevelopment) { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }.context
     let server = Caller(try #require(Principal("a/service/serve")))
     let pass = AuthenticatedCaller(caller: server, rules: AccessRules(grants: ["a/service/serve": ["serve"]]))
-    oversight = AccessRecorder(ReadTracker(pass, pins: nil).guarding(store))
+    oversight = AccessRecorder(store.guarded(by: pass))
   }
 
   private var caller: FHIRCaller { get throws { try .with(role: "records", on: store, oversight: oversight) } }
@@ -236,11 +236,11 @@ struct OversightTests {
     _ = try await caller.create(Sample.observation(of: patient, in: encounter))
     let next = try #require(try await caller.get("Observation?patient=\(patient)&_count=1").nextLink)
     let new = [UInt8](repeating: 7, count: 32)
-    func desk(_ keys: [UInt8]...) throws -> GuardedStore {
+    func desk(_ keys: [UInt8]...) throws -> StoreContext {
       let secrets = IndexKeys.development(with: try DataKeys(keys))
-      return EncounterStore(secrets: secrets) { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }.erased
+      return EncounterStore(secrets: secrets) { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }.context
     }
-    _ = try await desk(DataKeys.developmentKey, new).encrypt(timeout: .seconds(60))
+    _ = try await desk(DataKeys.developmentKey, new).allowingEachRead(.seconds(60)).encrypt()
     let path = try #require(next.firstRange(of: "Observation?")).lowerBound
     let answer = try await FHIRCaller.with(role: "records", on: desk(new)).send("GET", String(next[path...]))
     #expect(answer.status == 410 && answer.text.contains("begin the search again"))
@@ -251,7 +251,7 @@ struct OversightTests {
     let request = HTTPRequest(method: .post, path: "/fhir/R4/Patient", headers: ["x-request-id": "1"])
     let other = IndexKeys(nations: (1...4).map { [UInt8](repeating: $0, count: 32) }, demographics: Array(0..<32))
     let ids = try [IndexKeys.development, other].map { secrets in
-      let desk = EncounterStore(secrets: secrets) { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }.erased
+      let desk = EncounterStore(secrets: secrets) { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }.context
       return try RequestContext(request: request, pass: nil, base: "", cluster: desk, timeout: .seconds(60)).requestID()
     }
     #expect(ids[0] != ids[1])

@@ -16,13 +16,13 @@ import Testing
 @Suite("Polled queues")
 struct QueueCacheTests {
   private let keyspaces = Nation.allCases.map { MemoryKeyspace("\($0)") }
-  private let store: GuardedStore
+  private let store: StoreContext
   private let oversight: AccessRecorder
   private let cache: QueueCache
   private let queue = "Task?dispatch-queue=england/RX6"
 
   init() {
-    store = EncounterStore(secrets: .encryptedDevelopment) { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }.erased
+    store = EncounterStore(secrets: .encryptedDevelopment) { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }.context
     oversight = AccessRecorder(store)
     cache = QueueCache { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }
   }

@@ -16,7 +16,7 @@ struct RefinedSearchTests {
   private let number = "9434765919"
 
   private var store: EncounterStore<MemoryKeyspace> { EncounterStore { keyspaces[Int($0.rawValue) - 1] } }
-  private var caller: FHIRCaller { get throws { try .with(role: "call-handling", on: store.erased) } }
+  private var caller: FHIRCaller { get throws { try .with(role: "call-handling", on: store.context) } }
 
   private func batch(_ entries: [(String, String, JSONValue?)], _ headers: [String] = []) async throws -> [JSONValue] {
     let all = entries.map { method, url, resource in

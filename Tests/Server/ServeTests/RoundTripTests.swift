@@ -1,9 +1,12 @@
 import Dispatch
+import Glibc
 import QuartetBase
 import QuartetEncounters
 import QuartetIdentifiers
 import QuartetJSON
+import QuartetModel
 import QuartetTesting
+import QuartetWire
 import Synchronization
 import Testing
 
@@ -12,34 +15,146 @@ import Testing
 
 @Suite("Round trips in sequence between a FHIR server and the cluster")
 struct RoundTripTests {
-  @Test("No everyday read takes more round trips than it is known to need")
-  func reads() async throws {
-    let keyspaces = Nation.allCases.map { MemoryKeyspace("\($0)") }
-    var store = EncounterStore(secrets: .encryptedDevelopment) { keyspaces[Int($0.rawValue) - 1] }.erased
+  private let keyspaces = Nation.allCases.map { MemoryKeyspace("\($0)") }
+
+  private func newServer() throws -> FHIRCaller {
+    var store = StoreContext(secrets: .encryptedDevelopment) { keyspaces[Int($0.rawValue) - 1] }
     // Partition detection sends further reads after a delay in real time.
     store.watchesAbsence = false
-    let caller = try FHIRCaller.with(role: "records", on: store, oversight: AccessRecorder(store))
-    let patient = try await caller.create(Sample.patient("9434765919"))
-    let opening = Sample.opening(at: "england/X26").with("newPatient", nil).with("patient", .string(patient))
-    let call = try await caller.does("Encounter/$openEncounter", opening).reference("encounter")
-    try await caller.does("\(call)/$requestAmbulance", Sample.ambulance("C2"))
-    _ = try await caller.create(Sample.observation(of: patient, in: call))
+    return try FHIRCaller.with(role: "records", on: store, oversight: AccessRecorder(store))
+  }
 
-    let limits = [
-      ("Patient?identifier=9434765919", 8), ("\(call)/$safetySummary", 13), ("\(call)/$everything", 20),
-      ("Encounter?patient=\(patient)", 12),
-    ]
-    for (path, limit) in limits {
-      let network = RoundCounter()
-      for keyspace in keyspaces {
-        keyspace.intercept { _ in
-          await network.roundTrip()
-          return .normal
-        }
+  private func rounds<Value>(_ name: String, of request: () async throws -> Value) async throws -> (Value, Int) {
+    let network = RoundCounter()
+    for keyspace in keyspaces {
+      keyspace.intercept { call in
+        if getenv("TRACE") != nil, keyspace.name == "england" { print("TRACE", name, network.rounds + 1, trace(call)) }
+        await network.roundTrip()
+        return .normal
       }
-      _ = try await withTaskExecutorPreference(network) { try await caller.get(path) }
-      #expect((1...limit).contains(network.rounds), "\(path): \(network.rounds)")
     }
+    defer { for keyspace in keyspaces { keyspace.intercept(nil) } }
+    return (try await withTaskExecutorPreference(network, operation: request), network.rounds)
+  }
+
+  /// Takes one call from start to finish, and sends each request to the next of the servers.
+  private func everydayRequests(number: String, unit: String, through servers: [FHIRCaller]) async throws
+    -> [String: Int]
+  {
+    var (counts, turn): ([String: Int], Int) = ([:], 0)
+    @discardableResult
+    func send(_ name: String, _ path: String, _ values: JSONValue? = .none) async throws -> FHIRCaller.Answer {
+      turn += 1
+      let server = servers[turn % servers.count]
+      let (answer, count) = try await rounds(name) {
+        if let values { try await server.call(path, values) } else { try await server.send("GET", path) }
+      }
+      try #require(answer.status == 200, "\(name): \(answer.text)")
+      counts[name] = max(counts[name] ?? 0, count)
+      return answer
+    }
+    let details: JSONValue = [
+      "resourceType": "Patient",
+      "identifier": [["system": "https://fhir.nhs.uk/Id/nhs-number", "value": .string(number)]],
+      "name": [["family": .string("Test\(number)"), "given": ["Ada"]]],
+      "birthDate": .string("19\(number.suffix(2))-04-12"),
+    ]
+    let taking: JSONValue = [
+      "service": "england/X26", "details": details,
+      "encounter": ["resourceType": "Encounter", "class": ["code": "EMER"]],
+    ]
+    let made = try await send("take a new patient's call", "Encounter/$takeCall", taking)
+    let (call, patient) = (try made.reference("encounter"), try made.reference("patient"))
+    try await send("find a patient by number", "Patient?identifier=\(number)")
+    try await send(
+      "record an allergy", "\(patient)/$recordAllergy",
+      ["allergy": ["resourceType": "AllergyIntolerance", "code": ["text": "penicillin"]]])
+    try await send("read the safety summary", "\(call)/$safetySummary")
+    try await send(
+      "triage", "\(call)/$setDisposition",
+      [
+        "disposition": ["system": "https://fhir.nhs.uk/CodeSystem/pathways-dx-codes", "code": "Dx012"],
+        "priority": "C2",
+      ])
+    let task = try await send("request an ambulance", "\(call)/$requestAmbulance", Sample.ambulance("C2")).reference(
+      "task")
+    try await send("list the queue", "Task?dispatch-queue=england/RX6")
+    try await send("amend the call", "\(call)/$amendEncounter", ["note": "the door is open"])
+    try await send("claim", "\(task)/$claimTask", ["holder": "desk"])
+    try await send("send a unit", "\(task)/$allocateUnit", ["lease": 1, "unit": .string(unit)])
+    for status in ["mobile", "on-scene", "clear"] {
+      try await send(
+        "a unit's status", "\(task)/$updateUnitStatus", ["status": .string(status), "unit": .string(unit)])
+    }
+    let item: JSONValue = ["resourceType": "MedicationRequest", "medicationCodeableConcept": ["text": "Paracetamol"]]
+    try await send(
+      "prescribe", "\(call)/$issuePrescription", ["number": .string("999" + number), "form": "paper", "items": item])
+    try await send("read the whole call", "\(call)/$everything")
+    try await send("list a patient's calls", "Encounter?patient=\(patient)")
+    try await send(
+      "close", "\(call)/$closeEncounter",
+      ["outcome": ["system": "http://snomed.info/sct", "code": "182992009"], "suppressed": "no practice"])
+    try await send("take a known patient's call", "Encounter/$takeCall", taking)
+    return counts
+  }
+
+  @Test("Sixteen everyday requests take no more round trips than they are known to need", arguments: [(1, 0), (4, 0)])
+  func everyday(serverCount: Int, limit: Int) async throws {
+    let servers = try (0..<serverCount).map { _ in try newServer() }
+    // A server's first requests also read the keys' fingerprint.
+    for server in servers {
+      _ = try await server.create(Sample.patient("9434765919").with("identifier", nil))
+      _ = try await server.send("GET", "Patient?identifier=9434765919")
+    }
+    _ = try await everydayRequests(number: "9990000018", unit: "england/RX6/A1", through: servers)
+    let counts = try await everydayRequests(number: "9990000026", unit: "england/RX6/A2", through: servers)
+    #expect(counts.count == 16 && counts.values.allSatisfy { $0 > 0 })
+    #expect(counts.values.reduce(0, +) <= limit, "\(counts.sorted { $0.key < $1.key }.map { "\($0) \($1)" })")
+  }
+
+  @Test("A patient with 1,000 calls costs at most three times the round trips of one with five")
+  func frequentCaller() async throws {
+    let server = try newServer()
+    let store = EncounterStore(secrets: .encryptedDevelopment) { keyspaces[Int($0.rawValue) - 1] }
+    var counts: [[Int]] = []
+    for (number, callCount) in [("9990000018", 5), ("9990000026", 1_000)] {
+      let patient = try await server.create(Sample.patient(number).with("name", [["family": .string("Test\(number)")]]))
+      let calls: [JSONValue] = (1..<callCount).map {
+        Sample.encounter.with("id", .string("\(number)-\($0)")).with("status", "finished")
+          .with("subject", ["reference": .string(patient)]).with("period", ["start": "2026-01-10T09:00:00Z"])
+      }
+      for start in stride(from: 0, to: calls.count, by: 20) {
+        let agent = Agent(user: "import", role: "", organisation: "", software: "test")
+        try await store.perform(
+          StoreResources(at: .england, Array(calls[start...].prefix(20))),
+          as: Request(by: agent, at: .now, deadline: .seconds(600)))
+      }
+      let opening = Sample.opening(at: "england/X26").with("newPatient", nil).with("patient", .string(patient))
+      let call = try await server.does("Encounter/$openEncounter", opening).reference("encounter")
+      let item: JSONValue = ["resourceType": "MedicationRequest", "medicationCodeableConcept": ["text": "Diazepam"]]
+      let prescribing = try await rounds("prescribe \(callCount)") {
+        try await server.does(
+          "\(call)/$issuePrescription", ["number": .string(number), "form": "paper", "items": item])
+      }
+      let summary = try await rounds("summary \(callCount)") { try await server.get("\(call)/$safetySummary") }
+      #expect(summary.0.text().contains("Diazepam") && !summary.0.text().contains("unread"))
+      let list = try await rounds("list \(callCount)") { try await server.get("Encounter?patient=\(patient)") }
+      counts.append([prescribing.1, summary.1, list.1])
+    }
+    #expect(zip(counts[0], counts[1]).allSatisfy { $1 <= 3 * $0 }, "\(counts)")
+  }
+}
+
+private func trace(_ call: MemoryKeyspace.Call) -> String {
+  func short(_ key: Key) -> String {
+    String(decoding: key.bytes, as: UTF8.self).split(separator: "/").map { $0.count > 16 ? "~" + $0.suffix(3) : $0 }
+      .joined(separator: "/")
+  }
+  switch call {
+  case .write: return "WRITE"
+  case .read(.rows(let keys, _)): return "{" + keys.prefix(7).map(short).joined(separator: " ") + "}"
+  case .read(.range(let range)): return short(range.range.start) + "*"
+  default: return "?"
   }
 }
 

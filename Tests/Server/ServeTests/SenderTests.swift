@@ -18,8 +18,8 @@ struct SenderTests {
   private let doctor: JSONValue = ["resourceType": "Practitioner", "name": [["family": "Price"]]]
 
   private var store: EncounterStore<MemoryKeyspace> { EncounterStore { keyspaces[Int($0.rawValue) - 1] } }
-  private var ward: FHIRCaller { get throws { try .with(role: "records", named: "ward", on: store.erased) } }
-  private var clinic: FHIRCaller { get throws { try .with(role: "records", named: "clinic", on: store.erased) } }
+  private var ward: FHIRCaller { get throws { try .with(role: "records", named: "ward", on: store.context) } }
+  private var clinic: FHIRCaller { get throws { try .with(role: "records", named: "clinic", on: store.context) } }
   private var patient: JSONValue { get throws { try Sample.patient(number) } }
   private var stranger: JSONValue {
     get throws { try Sample.patient("9434765870", family: "Bell", born: "1990-01-01") }
@@ -238,12 +238,12 @@ struct SenderTests {
   @Test("The caller's roles apply to each type, and a desk may use its own ids")
   func roles() async throws {
     let pulse = Sample.observation(of: try await ward.create(patient))
-    let desk = try FHIRCaller.with(role: "dispatch", on: store.erased)
+    let desk = try FHIRCaller.with(role: "dispatch", on: store.context)
     #expect(try await stored(desk.transaction([put(pulse, "1")])).results == ["201 v1"])
     for entry in try [post(doctor), put(stranger, "1")] {
       #expect(try await desk.transaction([put(pulse, "2"), entry]).verdict == "403 unauthorised")
     }
-    #expect(try await FHIRCaller.with(role: "auditor", on: store.erased).transaction([put(pulse, "1")]).status == 403)
+    #expect(try await FHIRCaller.with(role: "auditor", on: store.context).transaction([put(pulse, "1")]).status == 403)
   }
 
   @Test("Dangling references give warnings, and a transaction without room for its identifiers is refused")

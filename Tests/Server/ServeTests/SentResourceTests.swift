@@ -18,7 +18,7 @@ struct SentResourceTests {
   private let number = "9434765919"
 
   private var store: EncounterStore<MemoryKeyspace> { EncounterStore { keyspaces[Int($0.rawValue) - 1] } }
-  private var caller: FHIRCaller { get throws { try .with(role: "call-handling", on: store.erased) } }
+  private var caller: FHIRCaller { get throws { try .with(role: "call-handling", on: store.context) } }
   private var byNumber: JSONValue { ["identifier": ["system": .string(Sample.nhs), "value": .string(number)]] }
   private var unverified: JSONValue {
     get throws { try Sample.patient(number).with("identifier", byNumber["identifier"].map { [$0] }) }

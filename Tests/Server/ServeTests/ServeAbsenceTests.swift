@@ -68,7 +68,7 @@ struct ServeAbsenceTests {
 
   private func answer(_ request: HTTPRequest, isAway: Bool) async -> (status: Int, text: String) {
     let store = EncounterStore { [keyspaces] in LateKeyspace(keyspaces[$0]!, isLate: $0 == .wales, isAway: isAway) }
-    let call = RequestContext(request: request, pass: nil, base: "", cluster: store.erased, timeout: .seconds(10))
+    let call = RequestContext(request: request, pass: nil, base: "", cluster: store.context, timeout: .seconds(10))
     let response: HTTPResponse
     do { response = try await call.answer(request.pathSegments ?? []) } catch {
       response = Problem(error).response(to: request)
@@ -113,10 +113,10 @@ struct ServeAbsenceTests {
   func laterPage() async throws {
     let moment = try await #require(keyspaces[.wales]).get("any").revision
     let store = EncounterStore { [keyspaces] in LateKeyspace(keyspaces[$0]!, isLate: $0 == .wales, isAway: true) }
-    let ledger = ReadTracker(nil, pins: ["wales": moment])
+    let snapshot = ReadSnapshot(pins: ["wales": moment])
     let refusal = await #expect(throws: Problem.self) {
-      try await ledger.whole {
-        try await ledger.guarding(store.erased).current([(R4.Patient.type, visitor)], timeout: .seconds(10))
+      try await store.context.within(.seconds(10)).whole(at: snapshot) {
+        try await $0.current([(R4.Patient.type, visitor)])
       }
     }
     #expect(refusal?.message.contains("'wales' does not answer") == true)
@@ -138,7 +138,7 @@ struct ServeAbsenceTests {
       let store = EncounterStore { [keyspaces] in
         LateKeyspace(keyspaces[$0]!, isLate: isCut && $0 == .wales, isAway: true)
       }
-      await view.refresh(english, from: store)
+      await view.refresh(english, from: store.context)
       let lists = String(decoding: try view.event(for: nil), as: UTF8.self)
       #expect(lists.ranges(of: isCut ? "last known: the quay" : "\"the quay").count == 52)
     }
@@ -156,7 +156,7 @@ struct ServeAbsenceTests {
     let task = try #require(try await whole.perform(asking, as: EncounterLab.request()).result.task)
     let store = EncounterStore { [keyspaces] in LateKeyspace(keyspaces[$0]!, isLate: $0 == .wales, isAway: true) }
     var view = BoardSnapshot()
-    await view.refresh(english, from: store)
+    await view.refresh(english, from: store.context)
 
     let rights = try #require(Role.builtIn.first { $0.name == "dispatch" }).rights
     let narrow = Role("english", rights.map { Right($0.access, in: "england", $0.prefix) })
@@ -165,7 +165,7 @@ struct ServeAbsenceTests {
       let pass = AuthenticatedCaller(caller: Caller(try #require(Principal("a/token/desk"))), rules: rules)
       let lists = String(decoding: try view.event(for: pass), as: UTF8.self)
       let call = RequestContext(
-        request: HTTPRequest(method: .get, path: "/board/call"), pass: pass, base: "", cluster: store.erased,
+        request: HTTPRequest(method: .get, path: "/board/call"), pass: pass, base: "", cluster: store.context,
         timeout: .seconds(10))
       let place = try await CallDetailsBuilder(call).json(of: task, near: .england)["place"]
       if role == "dispatch" {

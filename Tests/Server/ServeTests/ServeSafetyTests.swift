@@ -12,7 +12,7 @@ struct ServeSafetyTests {
   private let keyspaces = Nation.allCases.map { MemoryKeyspace("\($0)") }
 
   private func caller() throws -> FHIRCaller {
-    try .with(role: "call-handling", on: EncounterStore { keyspaces[Int($0.rawValue) - 1] }.erased)
+    try .with(role: "call-handling", on: EncounterStore { keyspaces[Int($0.rawValue) - 1] }.context)
   }
 
   private func brother(of sister: JSONValue) -> JSONValue {

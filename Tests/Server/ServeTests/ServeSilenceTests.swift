@@ -33,7 +33,8 @@ private struct Nations {
       headers: ["content-type": "application/json"],
       body: body?.serialized() ?? [])
     if let id { request.headers.set("x-request-id", "\(id)") }
-    let call = RequestContext(request: request, pass: nil, base: "", cluster: store.erased, timeout: .milliseconds(300))
+    let call = RequestContext(
+      request: request, pass: nil, base: "", cluster: store.context, timeout: .milliseconds(300))
     let response: HTTPResponse
     do { response = try await call.answer(request.pathSegments ?? []) } catch {
       response = Problem(error).response(to: request)
@@ -85,7 +86,7 @@ struct ServeSilenceTests {
       .result.id
     nations.silence(.wales)
     var view = BoardSnapshot()
-    await view.refresh(english, from: nations.store)
+    await view.refresh(english, from: nations.store.context)
     let event = String(decoding: try view.event(for: nil), as: UTF8.self)
     #expect(event.contains(moved.text) && !event.contains("problem"))
   }
@@ -95,7 +96,7 @@ struct ServeSilenceTests {
     nations.silence(.wales)
     func menu(for pass: AuthenticatedCaller?) async -> JSONValue {
       let call = RequestContext(
-        request: HTTPRequest(method: .get, path: "/board/queues"), pass: pass, base: "", cluster: nations.store.erased,
+        request: HTTPRequest(method: .get, path: "/board/queues"), pass: pass, base: "", cluster: nations.store.context,
         timeout: .seconds(1))
       return await BoardEndpoint.queues(call)
     }
@@ -106,14 +107,14 @@ struct ServeSilenceTests {
 
   @Test("Readiness and the board name a false seal and full disks, and the server is ready while any nation works")
   func troubles() async throws {
-    let troubles = NationHealthCheck(cluster: nations.store.erased)
+    let troubles = NationHealthCheck(cluster: nations.store.context)
     func readiness() async throws -> String {
       let response = try await troubles.readiness().response
       return "\(response.status.code) \(String(decoding: response.body, as: UTF8.self))"
     }
     func banner(of nation: Nation) async throws -> String? {
       var view = BoardSnapshot()
-      await view.refresh(Service(nation, "RT4")!, from: nations.store)
+      await view.refresh(Service(nation, "RT4")!, from: nations.store.context)
       await view.addTrouble(of: nation, from: troubles)
       return try JSONValue(parsing: Array(view.event(for: nil).dropFirst("data: ".count)))["trouble"]?.string
     }

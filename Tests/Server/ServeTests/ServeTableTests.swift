@@ -339,7 +339,7 @@ struct ServeTables {
       StoreResources(at: .england, [["resourceType": "Practitioner", "id": "crew"]]),
       as: Request(by: agent, at: try #require(Instant("2026-01-10T09:30:00Z"))))
     func desk(_ role: String) throws -> TableWalk {
-      TableWalk(try .with(role: role, on: store.erased), on: keyspaces)
+      TableWalk(try .with(role: role, on: store.context), on: keyspaces)
     }
     let (calls, dispatch) = (try desk("call-handling"), try desk("dispatch"))
     let (booking, prescribing) = (try desk("booking"), try desk("prescribing"))

@@ -239,7 +239,7 @@ struct SupplierFeedTests {
     let item = try await ward.does("\(call)/$issuePrescription", Sample.prescription(1)).reference(
       "resource", to: "MedicationRequest")
     #expect(try await ward.send("GET", item, nil, "if-none-match: W/\"1\"").status == 304)
-    try await FHIRCaller.with(role: "call-handling", on: lab.store.erased).does(
+    try await FHIRCaller.with(role: "call-handling", on: lab.store.context).does(
       "\(call)/$markEnteredInError", ["reason": "wrong"])
     let answer = try await ward.send("GET", item, nil, "if-none-match: W/\"1\"")
     #expect(answer.status == 200 && answer.text.contains("order-stands"))

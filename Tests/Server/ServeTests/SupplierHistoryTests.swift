@@ -180,7 +180,7 @@ struct SupplierHistoryTests {
   func interruptedAdoption() async throws {
     let welsh = Own.doctor.with("meta", ["tag": [["system": .string(Vocabulary.homeTag), "code": "wales"]]])
     #expect(try await lab.load([Own.patient, welsh], from: "old") == [])
-    let wales = try #require(lab.store.stores.first { $0.name == "wales" })
+    let wales = try #require(lab.store.context.rawStore(of: .wales) as? MemoryKeyspace)
     let mapping = try #require(wales.rows.first { $0.key.isOfSourceID })
     wales.damage([.put(key: mapping.key, value: Value([0]), wantsPrevious: false)])
     await #expect(throws: EncounterError.self) { try await lab.adopt("old", by: "clinic") }

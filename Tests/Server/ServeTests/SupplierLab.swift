@@ -7,6 +7,7 @@ import QuartetTestSupport
 import QuartetTesting
 import Testing
 
+@testable import QuartetGateway
 @testable import QuartetServe
 @testable import QuartetServerSupport
 
@@ -18,7 +19,7 @@ struct SupplierLab {
   let store: EncounterStore<MemoryKeyspace>
   let ward: FHIRCaller
   let clinic: FHIRCaller
-  private let system: PermissionCheckedKeyspace
+  private let system: CallersKeyspace
 
   private final class File: ImportInput, ImportStream {
     let name = "history.ndjson"
@@ -32,13 +33,12 @@ struct SupplierLab {
 
   /// - Parameter role: of the person who imports and adopts.
   init(role: String = "administrator") throws {
-    let pass = AuthenticatedCaller(
-      caller: Caller(try #require(Principal("a/person/admin"))), rules: AccessRules(grants: ["a/person/admin": [role]]))
-    system = PermissionCheckedKeyspace(
-      store: MemoryKeyspace("system"), ledger: ReadTracker(pass, pins: nil), contacts: nil)
+    system = CallersKeyspace(
+      store: MemoryKeyspace("system"), caller: Caller(try #require(Principal("a/person/admin"))),
+      rules: AccessRules(grants: ["a/person/admin": [role]]), noteRefusal: { _ in })
     store = EncounterStore { MemoryKeyspace("\($0)") }
-    ward = try .with(role: "records", named: "ward", on: store.erased)
-    clinic = try .with(role: "records", named: "clinic", on: store.erased)
+    ward = try .with(role: "records", named: "ward", on: store.context)
+    clinic = try .with(role: "records", named: "clinic", on: store.context)
   }
 
   /// Imports the lines as the ward, or from `source`. Returns the codes of refusals and of two warnings.
@@ -48,7 +48,7 @@ struct SupplierLab {
     options.replaces = replacing
     options.timeout = .seconds(600)
     var importer = Importer(
-      encounters: store.erased, system: system, options: options, agent: Self.agent, clock: { .now })
+      encounters: store.context, system: system, options: options, agent: Self.agent, clock: { .now })
     try await importer.run([File(lines.flatMap { $0.serialized() + [10] })])
     let unresolved = importer.report.warned.flatMap(\.issues).filter {
       ["danglingReference", "notReplaced"].contains($0.code)
@@ -57,10 +57,10 @@ struct SupplierLab {
   }
 
   func adopt(_ source: String, by name: String = "ward", isPlan: Bool = false, isUndo: Bool = false) async throws
-    -> SourceAdoption<MemoryKeyspace>.Report
+    -> SourceAdoption.Report
   {
     let sender = ResourceSender(software: "a/service/\(name)")
-    var adoption = SourceAdoption(of: source, by: sender, in: store, as: Self.agent, timeout: .seconds(600))
+    var adoption = SourceAdoption(of: source, by: sender, in: store.context, as: Self.agent, timeout: .seconds(600))
     adoption.isUndo = isUndo
     return try await adoption.run(system: system, isPlan: isPlan) { _ in }
   }

@@ -18,7 +18,7 @@ struct TaskFeedTests {
   private let service = Service(.england, "RX6")!
 
   private var store: EncounterStore<MemoryKeyspace> { EncounterStore { keyspaces[Int($0.rawValue) - 1] } }
-  private var caller: FHIRCaller { get throws { try .with(role: "records", on: store.erased) } }
+  private var caller: FHIRCaller { get throws { try .with(role: "records", on: store.context) } }
 
   private struct Event {
     var name: String?
@@ -44,12 +44,12 @@ struct TaskFeedTests {
     var request = HTTPRequest(method: .get, path: "/", query: "dispatch-queue=england/RX6&_include=Task:location")
     if let id { request.headers.set("last-event-id", id) }
     return try await TaskFeed(
-      RequestContext(request: request, pass: pass, base: "", cluster: store.erased, timeout: .seconds(60)))
+      RequestContext(request: request, pass: pass, base: "", cluster: store.context, timeout: .seconds(60)))
   }
 
   private func next(_ feed: inout TaskFeed, as pass: AuthenticatedCaller? = nil) async throws -> Event {
     var view = BoardSnapshot()
-    await view.refresh(service, from: store)
+    await view.refresh(service, from: store.context)
     let lines = String(decoding: try await feed.event(for: view, as: pass), as: UTF8.self).split(separator: "\n")
     func field(_ name: String) -> String? {
       lines.first { $0.hasPrefix("\(name): ") }.map { String($0.dropFirst(name.count + 2)) }
@@ -93,7 +93,7 @@ struct TaskFeedTests {
   func lagging() async throws {
     _ = try await caller.requestAmbulance()
     var earlier = BoardSnapshot()
-    await earlier.refresh(service, from: store)
+    await earlier.refresh(service, from: store.context)
     _ = try await caller.requestAmbulance()
     var feed = try await feed()
     let id = try #require(try await next(&feed).id)

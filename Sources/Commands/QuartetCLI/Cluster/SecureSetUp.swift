@@ -90,7 +90,7 @@ struct SecureSetUp {
 
   /// Records everything in the bootstrapped cluster. The grant comes last, so that a repeat finds any step undone.
   func run(rulesBeside found: ClusterDiscovery.Found?, _ timeout: Interval) async throws {
-    if let keys { _ = try await EncounterStore(client, secrets: keys).sealIndexKeys(timeout: timeout) }
+    if let keys { _ = try await StoreContext(client, secrets: keys).allowingEachRead(timeout).sealIndexKeys() }
     let grant: ControlRows.Change = .grant(caller.description, roles: [Role.administrator.name])
     if let found { try MasterRules(beside: found, console: invocation.console).start(with: [grant]) }
     // The first elections may still be under way.

@@ -37,7 +37,7 @@ final class DevCalls: Sendable {
   ]
 
   /// Starts about `rate` calls a minute, until the task is cancelled.
-  func run(perMinute rate: Int, in store: EncounterStore<some KeyValueStore>) async {
+  func run(perMinute rate: Int, in store: StoreContext) async {
     guard rate > 0, let service = Service(.england, Self.serviceCode) else { return }
     await withDiscardingTaskGroup { group in
       // Start the callsigns at a random number, to avoid units that an earlier run left assigned to a task.
@@ -62,7 +62,7 @@ final class DevCalls: Sendable {
     try await Task.sleep(for: .seconds(seconds * .random(in: 0.5...1.5)))
   }
 
-  private func work(at service: Service, callsign: String, in store: EncounterStore<some KeyValueStore>) async throws {
+  private func work(at service: Service, callsign: String, in store: StoreContext) async throws {
     func perform<Work: EncounterOperation>(_ work: Work) async throws -> Work.Result {
       guard let now = Instant(milliseconds: Clock.wall().milliseconds) else { throw CancellationError() }
       return try await store.perform(work, as: Request(by: Self.agent, at: now, deadline: .seconds(30))).result

@@ -55,14 +55,14 @@ struct DevStartup: Sendable {
     let keyspaces = try await waitForLeaders(client)
     try await place(client)
     if plan.certificates != nil, plan.indexKeysFile != nil {
-      _ = try await EncounterStore(client, secrets: plan.indexKeys).sealIndexKeys(timeout: Self.leaderTimeout)
+      _ = try await StoreContext(client, secrets: plan.indexKeys).allowingEachRead(Self.leaderTimeout).sealIndexKeys()
     }
     if plan.encrypts {
-      _ = try await EncounterStore(client, secrets: plan.indexKeys).encrypt(timeout: .seconds(30))
+      _ = try await StoreContext(client, secrets: plan.indexKeys).allowingEachRead(.seconds(30)).encrypt()
       console.progress("the encounters are encrypted", isMilestone: true)
     }
     async let calls: Void = DevCalls(console: console).run(
-      perMinute: plan.callsPerMinute, in: EncounterStore(client, secrets: plan.indexKeys))
+      perMinute: plan.callsPerMinute, in: StoreContext(client, secrets: plan.indexKeys))
     try await load(client) { count in
       ready(Summary(encounters: count, wanted: plan.encounters, keyspaces: keyspaces, took: Clock.now() - begun, token: token))
     }

@@ -79,7 +79,7 @@ struct EncounterLoader: Sendable {
     mark.delay = (start, delay)
     try await write(mark)
 
-    let store = EncounterStore(client, secrets: indexKeys)
+    let store = StoreContext(client, secrets: indexKeys)
     var encounters = SyntheticEncounters(seed: Self.seed, delay: delay)
     // Patients of earlier runs stay as they are.
     var known: Set<Key> = []
@@ -138,7 +138,7 @@ struct EncounterLoader: Sendable {
   }
 
   /// What is there already is left alone, so whatever goes wrong may be tried again.
-  private static func put(_ batch: Batch, into store: EncounterStore<Keyspace>) async throws(EncounterError) {
+  private static func put(_ batch: Batch, into store: StoreContext) async throws(EncounterError) {
     guard let now = Instant(milliseconds: Clock.wall().milliseconds) else {
       preconditionFailure("this machine's clock is not between the years 1970 and 9999")
     }

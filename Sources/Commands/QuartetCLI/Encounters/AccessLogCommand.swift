@@ -94,9 +94,8 @@ extension EncounterDesk {
     repeat {
       let page: AccessPage
       do {
-        page = try await store.accesses(
-          matching: query, after: next, limit: min(limit - count, Self.accessPageMax), without: silent, timeout: timeout
-        )
+        page = try await store.allowingEachRead(timeout).accesses(
+          matching: query, after: next, limit: min(limit - count, Self.accessPageMax), without: silent)
       } catch {
         guard error.code == .notFound, !silent.isEmpty else { throw error }
         throw EncounterError(.unavailable, "'\(silent[0])' did not answer, and the patient was not found elsewhere")
@@ -138,7 +137,7 @@ extension EncounterDesk {
             + (query.reader == nil ? "" : " To see which names are in the log, replace --by with --group user."))
       }
     }
-    if next != nil, !invocation.has("--limit") { gaps.note() }
+    if next != nil, !invocation.has("--limit") { gaps.noteOmission() }
     return report(silent: silent)
   }
 

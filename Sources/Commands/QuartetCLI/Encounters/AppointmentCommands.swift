@@ -143,12 +143,12 @@ extension EncounterDesk {
     let dosService = try await healthcareService(service, timeout)
     let within = try invocation.interval("--within") ?? .seconds(7 * 86_400)
     let found = try await reading { () async throws(EncounterError) in
-      try await store.slots(
+      try await store.within(timeout).slots(
         ofService: dosService, at: nation, from: from, before: from.adding(seconds: within.milliseconds / 1_000),
-        status: status, limit: limit, timeout: timeout)
+        status: status, limit: limit)
     }
     let slots = try limited(found)
-    let warnings = try await store.archiveWarnings(in: [nation], since: from, timeout: timeout)
+    let warnings = try await store.within(timeout).archiveWarnings(in: [nation], since: from)
     if invocation.isJSON {
       print(warning: warnings, [
         "slots": .array(

@@ -140,10 +140,10 @@ enum CallbackCommands {
 
 extension EncounterDesk {
   func listCallbacks(_ provider: Service) async throws {
-    if invocation.has("--follow") { return try await follow(store.callbackFeed(of: provider, timeout: try invocation.timeout())) }
+    if invocation.has("--follow") { return try await follow(QueueFeed(.callback, of: provider, in: store.allowingEachRead(invocation.timeout()))) }
     let (limit, timeout, now) = (try readLimit(), try invocation.timeout(), try await clusterTime(provider.nation))
     let items = try await reading { () async throws(EncounterError) in
-      try await store.callbackQueue(of: provider, limit: limit, timeout: timeout)
+      try await store.within(timeout).callbackQueue(of: provider, limit: limit)
     }
     printQueue(try limited(items), at: now)
   }

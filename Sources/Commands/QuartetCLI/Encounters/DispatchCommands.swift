@@ -154,7 +154,7 @@ enum DispatchCommands {
         task, reason: reason, unit: desk.invocation.has("--unit") ? try await desk.unit(of: task) : nil,
         lease: try desk.invocation.integer("--lease", in: 1...UInt64.max))
       let done = try await desk.perform(rejection)
-      let stored = try? await desk.store.read(R4.Task.self, task, version: done.result.version, timeout: desk.invocation.timeout())
+      let stored = try? await desk.store.within(desk.invocation.timeout()).read(R4.Task.self, task, version: done.result.version)
       let goesOn = stored?.resource.status != .requested
       desk.report(done, DeskAnswer("task", done.result, goesOn ? "the unit is free" : "back in the queue; its units are free"))
       return .ok
@@ -206,20 +206,20 @@ enum DispatchCommands {
 extension EncounterDesk {
   func listDispatch(_ service: Service) async throws {
     if invocation.has("--follow") {
-      return try await follow(store.dispatchFeed(of: service, timeout: try invocation.timeout()), placesOf: service)
+      return try await follow(QueueFeed(.dispatch, of: service, in: store.allowingEachRead(invocation.timeout())), placesOf: service)
     }
     let (limit, timeout, now) = (try readLimit(), try invocation.timeout(), try await clusterTime(service.nation))
     let late = try invocation.interval("--breaching-in")
     let agent = try agent()
     func list() async throws(EncounterError) -> [QueueItem] {
-      guard let late else { return try await store.dispatchQueue(of: service, limit: limit, timeout: timeout) }
+      guard let late else { return try await store.within(timeout).dispatchQueue(of: service, limit: limit) }
       let end = now.adding(seconds: late.milliseconds / 1_000)
-      return try await store.breaching(before: end, of: service, limit: limit, timeout: timeout)
+      return try await store.within(timeout).breaching(before: end, of: service, limit: limit)
     }
     var items = try await list()
-    if await store.settleHandOvers(in: items, by: agent, at: now, timeout: timeout) { items = try await list() }
+    if await store.within(timeout).settleHandOvers(in: items, by: agent, at: now) { items = try await list() }
     items = try limited(items)
-    printQueue(items, at: now, places: try await store.places(of: items.map(\.task), in: service.nation, timeout: timeout))
+    printQueue(items, at: now, places: try await store.within(timeout).places(of: items.map(\.task), in: service.nation))
   }
 
   /// Whole seconds.
@@ -251,7 +251,7 @@ extension EncounterDesk {
     let service = try service(invocation.required(0), called: "NATION/ODS")
     let unit = try unit(invocation.required(1), of: service, called: "CALLSIGN")
     let timeout = try invocation.timeout()
-    let task = try await reading { () async throws(EncounterError) in try await store.task(of: unit, timeout: timeout) }
+    let task = try await reading { () async throws(EncounterError) in try await store.within(timeout).task(of: unit) }
     if invocation.isJSON {
       console.json(["unit": .string("\(unit)"), "task": task.map { .string("Task/\($0)") } ?? .null])
     } else if let task {

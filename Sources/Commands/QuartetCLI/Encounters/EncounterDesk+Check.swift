@@ -48,7 +48,8 @@ extension EncounterDesk {
     if let start = file?.start { console.progress("resuming after \(start)", isMilestone: true) }
     let report: CheckReport
     do throws(EncounterError) {
-      report = try await store.check(from: file?.mark ?? CheckMark(), settlingAs: agent, timeout: timeout) { step in
+      report = try await store.allowingEachRead(timeout).check(from: file?.mark ?? CheckMark(), settlingAs: agent) {
+        step in
         let count = step.total.map { "\(step.rows) of \($0)" } ?? "\(step.rows)"
         console.progress("\(step.nation): \(count) rows checked", isMilestone: false)
         file?.keep(step.mark, console)
@@ -68,7 +69,7 @@ extension EncounterDesk {
     }
     var copied: Int = 0
     for nation in Nation.allCases {
-      copied += await store.copyPendingDetails(in: nation, by: agent, timeout: timeout).copied
+      copied += await store.allowingEachRead(timeout).copyPendingDetails(in: nation, by: agent).copied
     }
     if invocation.isJSON {
       let repairs = [JSONMember("synchronised", .integer(synchronised)), JSONMember("copied", .integer(copied))]
@@ -121,7 +122,7 @@ extension EncounterDesk {
   func rebuild() async throws -> ExitCode {
     let timeout = try invocation.timeout()
     let rebuilt = try await reading { () async throws(EncounterError) in
-      try await store.rebuildIndexes(timeout: timeout)
+      try await store.allowingEachRead(timeout).rebuildIndexes()
     }
     if invocation.isJSON {
       console.json([

@@ -16,7 +16,7 @@ extension EncounterDesk {
       errors: { [console] in console.say(raw: String(decoding: $0, as: UTF8.self)) })
     desk.invocation.console.isJSON = console.isJSON
     let known = try await store.lastKnown(maxAge: maxAge) { stale in
-      desk.store = stale.over { AnyKeyspace($1) }
+      desk.store = stale
       return try await work(desk)
     }
     let printed = output.withLock { $0 }
@@ -43,15 +43,15 @@ extension EncounterDesk {
 
   /// Runs `read` on the reachable nations only. The caller must pass the others to `report(silent:)`.
   func despiteSilence<Value>(
-    _ read: (EncounterStore<AnsweringKeyspace<AnyKeyspace>>) async throws -> Value
+    _ read: (StoreContext) async throws -> Value
   ) async throws -> PartialAnswer<Value> {
-    try await store.despiteSilence(timeout: try invocation.timeout(), read)
+    try await store.within(invocation.timeout()).despiteSilence(read)
   }
 
   /// Warns about each nation whose indexes need a rebuild. `missing` describes what the answer may lack as a result.
   func warnIfNotRebuilt(_ missing: String) async {
     do {
-      for nation in try await store.nationsToRebuild(timeout: .seconds(1)) {
+      for nation in try await store.within(.seconds(1)).nationsToRebuild() {
         console.say("In \(nation), \(missing): run 'quartet encounters rebuild'")
       }
     } catch {

@@ -10,7 +10,7 @@ extension DeskWords {
 extension EncounterDesk {
   /// Prints the queue each time it changes, for `--follow`.
   /// - Parameter service: the ambulance service whose tasks' locations are shown. Nil for callbacks, which have none.
-  func follow(_ feed: QueueFeed<AnyKeyspace>, placesOf service: Service? = nil) async throws {
+  func follow(_ feed: QueueFeed<Keyspace>, placesOf service: Service? = nil) async throws {
     for option in ["--at", "--breaching-in", "--max-age"] where invocation.has(option) {
       throw CommandFailure.usage("--follow cannot be combined with \(option), because it shows the whole live queue")
     }
@@ -39,7 +39,7 @@ extension EncounterDesk {
         // Ignore a failed read: a call must be shown even if its location is unknown.
         let found =
           wanted.isEmpty
-          ? nil : try? await store.placesWithSources(of: wanted, in: service.nation, timeout: .seconds(1))
+          ? nil : try? await store.within(.seconds(1)).placesWithSources(of: wanted, in: service.nation)
         places.merge(found ?? [:]) { known, new in new.text == nil ? known : new }
       }
       guard isDue || places != placesBefore else { continue }

@@ -21,7 +21,7 @@ extension EncounterDesk {
     let listing: String? = listingHint(for: String(parts[0]))
     guard id.home != nil else { return adding(listing, to: failure) }
     for type in Self.typesWithIDArguments where type != parts[0] {
-      guard let found = try? await store.current(type, id, timeout: .seconds(1)) else { continue }
+      guard let found = try? await store.within(.seconds(1)).current(type, id) else { continue }
       let named: CommandFailure = failure.adding("That id belongs to \(type)/\(id)")
       if type == R4.Patient.type {
         return named.adding("'quartet encounter list --patient \(id)' lists the patient's encounters")

@@ -91,7 +91,7 @@ extension EncounterDesk {
 extension Invocation {
   /// Returns a callback that prints one warning for each corrupt row, however often the row is read.
   func damageWarning() -> @Sendable (DamagedRow) -> Void {
-    let log = CorruptRowLog()
+    let log = GapLog()
     return { [console] row in
       guard log.note(row) else { return }
       console.warn(row.warning, code: "damaged-row")

@@ -32,7 +32,7 @@ enum MessageCommands {
       let end = try await desk.clusterTime(nation).adding(seconds: within.milliseconds / 1_000 + 1)
       var due: [(channel: OutboxChannel, found: MessageFound)] = []
       for channel in channels {
-        due += try await desk.store.outbox(channel, of: nation, before: end, limit: limit, timeout: timeout).map {
+        due += try await desk.store.within(timeout).outbox(channel, of: nation, before: end, limit: limit).map {
           (channel, $0)
         }
       }

@@ -87,7 +87,7 @@ extension OrderColumns {
 extension EncounterDesk {
   /// Reads the prescription items or appointments of a list, and queues access log entries for their patients.
   func orders(_ type: String, _ ids: [ResourceID]) async throws -> [ListedOrder] {
-    let orders = try await store.orders(type, ids, timeout: try invocation.timeout())
+    let orders = try await store.within(try invocation.timeout()).orders(type, ids)
     try noteList()
     for patient in Set(
       orders.compactMap(\.patientID) + orders.flatMap { $0.allergies.map(\.record) + $0.flags.map(\.record) })
@@ -102,11 +102,11 @@ extension EncounterDesk {
     let now = try await clusterTime(nation)
     let within = try invocation.interval("--within") ?? .seconds(86_400)
     let from = invocation.has("--at") ? now : now.adding(seconds: -6 * 3_600)
-    let warnings = try await store.archiveWarnings(in: [nation], since: from, timeout: timeout)
-    let ids = try await store.appointments(
+    let warnings = try await store.within(timeout).archiveWarnings(in: [nation], since: from)
+    let ids = try await store.within(timeout).appointments(
       ofService: try await healthcareService(invocation.required(0), timeout), at: nation,
       from: from, before: now.adding(seconds: within.milliseconds / 1_000),
-      limit: try readLimit(), timeout: timeout)
+      limit: try readLimit())
     let orders = try await orders(R4.Appointment.type, Array(ids.prefix(try limit())))
     let hasMore = ids.count > (try limit())
     var table = TextTable(["APPOINTMENT", "START", "STATUS", "NAME", "BORN", "ALERTS", "ENCOUNTER"])

@@ -16,10 +16,10 @@ extension DispatchCommands {
       let timeout = try desk.invocation.timeout()
       var (queues, silent): ([QueueSummary], [Nation]) = ([], [])
       if let nation = try FHIRCommands.nation(desk.invocation) {
-        queues = try await desk.store.queues(in: nation, timeout: timeout)
+        queues = try await desk.store.within(timeout).queues(in: nation)
       } else {
         silent = try await desk.despiteSilence { store in
-          for nation in Nation.allCases { queues += try await store.queues(in: nation, timeout: timeout) }
+          for nation in Nation.allCases { queues += try await store.within(timeout).queues(in: nation) }
         }.silent
       }
       if desk.invocation.isJSON {
@@ -54,8 +54,8 @@ extension DispatchCommands {
     work: { desk in
       let service = try desk.service(desk.invocation.required(0), called: "NATION/ODS")
       let timeout = try desk.invocation.timeout()
-      let units = try await desk.store.busyUnits(of: service, timeout: timeout)
-      let places = try await desk.store.places(of: units.map(\.task), in: service.nation, timeout: timeout)
+      let units = try await desk.store.within(timeout).busyUnits(of: service)
+      let places = try await desk.store.within(timeout).places(of: units.map(\.task), in: service.nation)
       if desk.invocation.isJSON {
         let rows: [JSONValue] = units.map {
           [

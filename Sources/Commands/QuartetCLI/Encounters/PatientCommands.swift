@@ -30,7 +30,7 @@ enum PatientCommands {
       let timeout = try desk.invocation.timeout()
       return try desk.print(
         try await desk.reading { () async throws(EncounterError) in
-          try await desk.store.findPatients(number, timeout: timeout)
+          try await desk.store.within(timeout).findPatients(number)
         })
     })
 
@@ -113,7 +113,7 @@ enum PatientCommands {
       let number = try desk.patientNumber(desk.invocation.required(0), called: "NUMBER")
       let timeout = try desk.invocation.timeout()
       let wasTaken = try await desk.reading { () async throws(EncounterError) in
-        try await desk.store.releaseClaim(on: number, timeout: timeout)
+        try await desk.store.allowingEachRead(timeout).releaseClaim(on: number)
       }
       if desk.invocation.isJSON {
         desk.console.json(["released": .bool(wasTaken)])
@@ -198,7 +198,7 @@ extension EncounterDesk {
       postcode: invocation.text("--postcode"))
     let timeout = try invocation.timeout()
     let found = try await reading { () async throws(EncounterError) in
-      try await store.matchPatients(demographics, timeout: timeout)
+      try await store.within(timeout).matchPatients(demographics)
     }
     await warnIfNotRebuilt("patients who match only by their former details may be missing")
     return try print(found)

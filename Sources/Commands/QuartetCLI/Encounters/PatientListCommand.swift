@@ -35,9 +35,9 @@ extension EncounterDesk {
     let timeout = try invocation.timeout()
     let found = try await despiteSilence { store in
       // Check that the patient exists. Otherwise a mistyped id would give an empty list, which reads as "no allergies".
-      _ = try await store.read(R4.Patient.self, patient, timeout: timeout)
-      if type == R4.MedicationRequest.type { return try await store.medicines(of: patient, timeout: timeout) }
-      return try await store.record(of: patient, only: type, timeout: timeout)
+      _ = try await store.within(timeout).read(R4.Patient.self, patient)
+      if type == R4.MedicationRequest.type { return try await store.allowingEachRead(timeout).medicines(of: patient) }
+      return try await store.allowingEachRead(timeout).record(of: patient, only: type)
     }
     try noteAccess(to: patient)
     let warnings = found.value.warnings

@@ -120,16 +120,16 @@ extension EncounterDesk {
     let (limit, timeout) = (try readLimit(), try invocation.timeout())
     var (items, silent): ([PrescriptionFound], [Nation]) = ([], [])
     if let nation = try FHIRCommands.nation(invocation) {
-      items = try await store.prescriptions(forPharmacy: pharmacy, issuedIn: nation, limit: limit, timeout: timeout)
+      items = try await store.within(timeout).prescriptions(forPharmacy: pharmacy, issuedIn: nation, limit: limit)
     } else {
-      let found = try await store.prescriptions(forPharmacy: pharmacy, limit: limit, timeout: timeout)
+      let found = try await store.within(timeout).prescriptions(forPharmacy: pharmacy, limit: limit)
       (items, silent) = (found.value, found.silent)
     }
     items = try limited(items)
     let orders = try await orders(R4.MedicationRequest.type, items.map(\.item))
     let asked = try FHIRCommands.nation(invocation).map { [$0] } ?? Nation.allCases.filter { !silent.contains($0) }
     let oldest = items.count < limit - 1 ? nil : items.last?.issued
-    let warnings = try await store.archiveWarnings(in: asked, since: oldest, timeout: timeout)
+    let warnings = try await store.within(timeout).archiveWarnings(in: asked, since: oldest)
     let byID = Dictionary(grouping: orders, by: \.id)
     func order(_ item: PrescriptionFound) -> ListedOrder? { byID[item.item]?.first { $0.id.home == item.item.home } }
     if invocation.isJSON {
@@ -163,13 +163,13 @@ extension EncounterDesk {
     let number = invocation.required(0)
     let timeout = try invocation.timeout()
     let items = try await reading { () async throws(EncounterError) in
-      try await store.prescription(number, form, timeout: timeout)
+      try await store.within(timeout).prescription(number, form)
     }
     for item in items { try noteAccess(to: PatientReference(in: item.resource.json)?.record, near: item.nation) }
-    var warnings = try await store.orders(R4.MedicationRequest.type, items.map(\.id), timeout: timeout).flatMap(\.warnings)
+    var warnings = try await store.within(timeout).orders(R4.MedicationRequest.type, items.map(\.id)).flatMap(\.warnings)
     var dispenses: [ResourceID: [R4.MedicationDispense]] = [:]
     for item in items {
-      do { dispenses[item.id] = try await store.dispenses(of: item.id, timeout: timeout) } catch {
+      do { dispenses[item.id] = try await store.within(timeout).dispenses(of: item.id) } catch {
         warnings.append(EncounterWarning(.unchecked, "the item's dispenses could not be read", about: ["MedicationRequest/\(item.id)"]))
       }
     }

@@ -23,20 +23,20 @@ struct ResourceWord {
     if let nation = Nation(place) { self.nation = nation } else { source = place }
   }
 
-  func find<Store: KeyValueStore>(
-    _ type: String, in store: EncounterStore<Store>, timeout: Interval
+  func find(
+    _ type: String, in store: StoreContext, timeout: Interval
   ) async throws(EncounterError) -> ResourceID {
     do {
-      return try await store.find(type, called: id, by: source, at: nation, timeout: timeout)
+      return try await store.within(timeout).find(type, called: id, by: source, at: nation)
     } catch {
       guard [R4.Task.type, R4.Encounter.type].contains(type), source == nil, error.code != .conflict,
-        let task = try await store.openTask(called: id, timeout: timeout)
+        let task = try await store.within(timeout).openTask(called: id)
       else { throw error }
       guard type == R4.Encounter.type else { return task }
-      guard let call = try await store.read(R4.Task.self, task, timeout: timeout).resource.encounter else {
+      guard let call = try await store.within(timeout).read(R4.Task.self, task).resource.encounter else {
         throw error
       }
-      return try await store.locate(type, call, near: task.home, timeout: timeout)
+      return try await store.within(timeout).locate(type, call, near: task.home)
     }
   }
 }

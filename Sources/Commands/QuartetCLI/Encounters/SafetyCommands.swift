@@ -17,7 +17,7 @@ enum SafetyCommands {
     examples: [.init("quartet encounter safety ID", "Check allergies and alerts before you prescribe or send a unit.")],
     work: { desk in
       let call: ResourceID = try await desk.subject(R4.Encounter.type, "ENCOUNTER")
-      return try desk.show(try await desk.store.safetySummary(of: call, timeout: desk.invocation.timeout()))
+      return try desk.show(try await desk.store.within(desk.invocation.timeout()).safetySummary(of: call))
     })
 
   static let ofItem: DeskCommand = DeskCommand(
@@ -26,7 +26,7 @@ enum SafetyCommands {
     examples: [.init("quartet prescription safety ITEM", "Check allergies and alerts before you dispense.")],
     work: { desk in
       let item: ResourceID = try await desk.subject(R4.MedicationRequest.type, "ITEM")
-      return try desk.show(try await desk.store.safetySummary(ofItem: item, timeout: desk.invocation.timeout()))
+      return try desk.show(try await desk.store.within(desk.invocation.timeout()).safetySummary(ofItem: item))
     })
 }
 

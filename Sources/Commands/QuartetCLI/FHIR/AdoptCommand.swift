@@ -7,7 +7,7 @@ import QuartetRights
 
 /// `quartet fhir adopt`
 enum AdoptCommand {
-  private typealias Adoption = SourceAdoption<AnyKeyspace>
+  private typealias Adoption = SourceAdoption
 
   static let callerOption: OptionSpec = OptionSpec(
     "--as", "CALLER",

@@ -149,9 +149,9 @@ enum FHIRCommands {
       let keys = try IndexKeyFile(invocation, cluster: cluster, usesTLS: client.usesTLS)
       let meter = ProgressMeter(console)
       let warning = SealWarning(keys, cluster: cluster, invocation)
-      let store = EncounterStore(secrets: keys.keys) { AnyKeyspace(client.keyspace($0.description), warning: warning) }
+      let store = StoreContext(client, secrets: keys.keys).guarded(by: warning)
       var importer = Importer(
-        encounters: store, system: AnyKeyspace(client.keyspace("system")), options: chosen, agent: agent,
+        encounters: store, system: client.keyspace("system"), options: chosen, agent: agent,
         clock: now,
         onRefusal: { refusal in
           if !invocation.isJSON { for line in refusal.lines { meter.say(line) } }

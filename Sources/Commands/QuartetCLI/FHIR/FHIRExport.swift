@@ -77,34 +77,34 @@ struct FHIRExport {
     let nations = nation.map { [$0] } ?? Nation.allCases
     var parts: [KeyspaceExport] = []
     guard let maxAge else {
-      let store = EncounterStore(client, secrets: keys)
+      let store = StoreContext(client, secrets: keys)
       var (selection, gaps) = try await selection(in: store)
       gaps.isRecorded = try await record(gaps.subjects, of: nations, client, keys)
       for nation in nations {
         parts.append(
           try await write(
-            { client.keyspace("\($0)") }, of: nation, keys, asOf: revision, selection, to: file, after: parts))
+            nation, from: store, asOf: revision, selection, to: file, after: parts))
       }
       try await requireSubjects(of: parts, gaps, in: store)
       return (parts, gaps)
     }
     let node = invocation.text("--node")
-    let keyspace: @Sendable (Nation) -> LastKnownKeyspace<Keyspace> = {
-      LastKnownKeyspace(client.keyspace("\($0)"), maxAge: maxAge, node: node)
-    }
+    let cluster = StoreContext(client, secrets: keys)
+    let store = cluster.readingStale(Nation.allCases, maxAge: maxAge, from: node)
     // Check the age of every keyspace first, so that one that is too stale fails before any output is written.
     var states: [StaleReply<ReadResult.Value>] = []
-    for nation in nations { states.append(try await state(of: keyspace(nation), maxAge: maxAge)) }
-    let store = EncounterStore(secrets: keys) { keyspace($0) }
+    for nation in nations { states.append(try await state(of: store.store(of: nation), maxAge: maxAge)) }
+
     var (selection, gaps) = try await selection(in: store)
     gaps.isRecorded = try await record(gaps.subjects, of: nations, client, keys)
     for (nation, state) in zip(nations, states) {
       // Keep reading from the node that passed the `--max-age` check, but do not apply that limit again. The node's
       // data can grow older during a long export, which would then fail halfway.
-      let pinned = LastKnownKeyspace(client.keyspace("\(nation)"), maxAge: Bounds.intervalMax, node: state.node)
+      let pinned = cluster.readingStale([nation], maxAge: Bounds.intervalMax, from: state.node)
+        .readingStale(Nation.allCases.filter { $0 != nation }, maxAge: maxAge, from: node)
       let asOf = revision == .zero ? state.revision : revision
       var part = try await write(
-        { $0 == nation ? pinned : keyspace($0) }, of: nation, keys, asOf: asOf, selection, to: file, after: parts)
+        nation, from: pinned, asOf: asOf, selection, to: file, after: parts)
       part.stale = state
       parts.append(part)
     }
@@ -113,17 +113,17 @@ struct FHIRExport {
   }
 
   /// Throws if the export is empty because its patient or encounter does not exist, as after a mistyped id.
-  private func requireSubjects<Store>(
-    of parts: [KeyspaceExport], _ gaps: ExportCoverage, in store: EncounterStore<Store>
+  private func requireSubjects(
+    of parts: [KeyspaceExport], _ gaps: ExportCoverage, in store: StoreContext
   )
     async throws
   {
     guard parts.map(\.count).reduce(0, +) == 0, gaps.silent.isEmpty, gaps.omissions.isEmpty else { return }
     for subject in gaps.subjects {
       switch subject {
-      case .patient(let id, _): _ = try await store.read(R4.Patient.self, id, includingHidden: true, timeout: timeout)
+      case .patient(let id, _): _ = try await store.within(timeout).read(R4.Patient.self, id, includingHidden: true)
       case .encounter(let id, _):
-        _ = try await store.read(R4.Encounter.self, id, includingHidden: true, timeout: timeout)
+        _ = try await store.within(timeout).read(R4.Encounter.self, id, includingHidden: true)
       case .everybody: break
       }
     }
@@ -144,7 +144,7 @@ struct FHIRExport {
 
   /// Finds a node whose data is no older than `maxAge`. The reply gives that node, its revision and the data's age.
   private func state(
-    of keyspace: LastKnownKeyspace<Keyspace>, maxAge: Interval
+    of keyspace: EncryptedKeyspace, maxAge: Interval
   ) async throws(CommandFailure) -> StaleReply<ReadResult.Value> {
     let query = RangeQuery(range: KeyRange(only: Key([0])), countOnly: true)
     let bound = StaleBound(maxAge: maxAge, notBefore: revision)
@@ -157,18 +157,18 @@ struct FHIRExport {
     }
   }
 
-  private func write<Store>(
-    _ keyspace: (Nation) -> Store, of nation: Nation, _ keys: IndexKeys, asOf revision: Revision,
-    _ selection: Exporter<EncryptedKeyspace<Store>>.Selection, to file: OutputFile, after parts: [KeyspaceExport]
+  private func write(
+    _ nation: Nation, from store: StoreContext, asOf revision: Revision,
+    _ selection: Exporter<EncryptedKeyspace>.Selection, to file: OutputFile, after parts: [KeyspaceExport]
   ) async throws -> KeyspaceExport {
     let before = parts.reduce(0) { $0 + $1.count }
-    var exporter = Exporter<EncryptedKeyspace<Store>>(
+    var exporter = Exporter<EncryptedKeyspace>(
       selection: selection, timeout: timeout, write: { try file.write($0) },
       onProgress: { invocation.console.progress("\(before + $0) resources", isMilestone: false) })
     let warn = invocation.damageWarning()
-    let store = EncounterStore(secrets: keys, keyspace: keyspace).reportingDamage(to: warn)
+    let store = store.reportingDamage(to: warn)
     exporter.otherKeyspace = { store.store(of: $0) }
-    if self.revision != .zero { exporter.erasureKeys = keys }
+    if self.revision != .zero { exporter.erasureKeys = store.secrets }
     var unchecked: [String] = []
     exporter.onUnchecked = { unchecked.append($0) }
     var isWhole = true
@@ -182,10 +182,10 @@ struct FHIRExport {
       unchecked: unchecked)
   }
 
-  private func selection<Store>(
-    in store: EncounterStore<Store>
-  ) async throws -> (Exporter<EncryptedKeyspace<Store>>.Selection, ExportCoverage) {
-    var selection = Exporter<EncryptedKeyspace<Store>>.Selection()
+  private func selection(
+    in store: StoreContext
+  ) async throws -> (Exporter<EncryptedKeyspace>.Selection, ExportCoverage) {
+    var selection = Exporter<EncryptedKeyspace>.Selection()
     selection.types = types
     let encounter = try await id(R4.Encounter.type, "--encounter", in: store)
     selection.encounter = encounter.map { "\(R4.Encounter.type)/\($0)" }
@@ -193,17 +193,17 @@ struct FHIRExport {
     guard let patient = try await id(R4.Patient.type, "--patient", in: store) else {
       var gaps = ExportCoverage(subjects: subjects)
       if let encounter {
-        gaps.omissions = try await store.archiveWarnings(about: [encounter], timeout: timeout)
-        gaps.omissions += await store.erasureWarnings(aboutCall: encounter, timeout: timeout)
+        gaps.omissions = try await store.within(timeout).archiveWarnings(about: [encounter])
+        gaps.omissions += await store.within(timeout).erasureWarnings(aboutCall: encounter)
       } else if types == nil || !ArchivableResources.types.union([R4.Encounter.type]).isDisjoint(with: types ?? []) {
-        gaps.omissions = try await store.archiveWarnings(in: nation.map { [$0] } ?? Nation.allCases, timeout: timeout)
+        gaps.omissions = try await store.within(timeout).archiveWarnings(in: nation.map { [$0] } ?? Nation.allCases)
       }
       return (selection, gaps)
     }
     // Scan all resources instead of using the index, because an older release may have stored some without index rows.
-    let found = try await store.despiteSilence(timeout: timeout) {
-      var record: PatientRecord = try await $0.record(of: patient, scanning: Nation.allCases, timeout: timeout)
-      record.resources += try await $0.attachments(of: record.resources, timeout: timeout)
+    let found = try await store.within(timeout).despiteSilence {
+      var record: PatientRecord = try await $0.allowingEachRead(timeout).record(of: patient, scanning: Nation.allCases)
+      record.resources += try await $0.allowingEachRead(timeout).attachments(of: record.resources)
       return record
     }
     selection.record = Dictionary(grouping: found.value.resources, by: \.nation.description).mapValues {
@@ -218,8 +218,8 @@ struct FHIRExport {
   }
 
   /// Resolves the value of `option` to a resource id. Returns nil if the option is absent.
-  private func id<Store>(
-    _ type: String, _ option: String, in store: EncounterStore<Store>
+  private func id(
+    _ type: String, _ option: String, in store: StoreContext
   ) async throws(CommandFailure) -> ResourceID? {
     guard let word = invocation.text(option) else { return nil }
     guard var called = ResourceWord(word, type: type) else { throw .usage("\(option) must be a valid \(type) id") }

@@ -15,7 +15,7 @@ struct IDTable {
     file = try OutputFile(path)
   }
 
-  func write(idsOf importer: Importer<some KeyValueStore>) throws {
+  func write(idsOf importer: Importer) throws {
     try file.write(UndoneRequestsFile.line(["source", "sent", "stored"]))
     try importer.forEachStoredID { try file.write(UndoneRequestsFile.line([$0, $1, $2])) }
     try file.finish()

@@ -115,7 +115,7 @@ enum SessionRevocationCommands {
     var doubt: String = "the access log has no entry of that name in the last 12 hours"
     do {
       let keys = try IndexKeyFile(invocation, cluster: try invocation.findCluster().cluster, usesTLS: client.usesTLS)
-      let store = EncounterStore(client, secrets: keys.keys)
+      let store = StoreContext(client, secrets: keys.keys)
       let timeout: Interval = try invocation.timeout()
       // Sessions start under `everybody`, which is quick to search. A provider's token may appear under any patient.
       for patient in [ResourceID(Access.everybody), nil] {
@@ -123,7 +123,7 @@ enum SessionRevocationCommands {
         let deadline: Moment = Clock.now() + timeout
         var cursor: String?
         repeat {
-          let page = try await store.accesses(matching: query, after: cursor, limit: 1, timeout: timeout)
+          let page = try await store.allowingEachRead(timeout).accesses(matching: query, after: cursor, limit: 1)
           if let found = page.accesses.first(where: { isCovered($0.agent, by: target) }) { return found }
           cursor = page.next
         } while cursor != nil && Clock.now() < deadline

@@ -104,7 +104,7 @@ extension EncounterDesk {
     options.callsPerSecond = try invocation.integer("--rate", in: 1...10_000) ?? options.callsPerSecond
     options.isPlan = invocation.has("--plan")
     let storage: ArchiveStorage = try archiveStorage(invocation.command.arguments)
-    let cluster: RetentionClient<AnyKeyspace> = try retention()
+    let cluster: RetentionClient = try retention()
     if !options.isPlan, try await !cluster.hasArchive() {
       try confirm("This starts archiving. If the archive's key is lost, so are the archived calls.")
     }
@@ -151,7 +151,7 @@ extension EncounterDesk {
     let isPlan: Bool = invocation.has("--plan")
     let name: String = try need("--file", "the lost file").trimmed
     let reason: String = isPlan ? "" : try reference("the incident's reference")
-    let cluster: RetentionClient<AnyKeyspace> = try retention()
+    let cluster: RetentionClient = try retention()
     let file: LostFile = try await cluster.lostFile(
       name, in: archiveStorage(invocation.command.arguments), holds: legalHolds())
     let loss: String =

@@ -34,7 +34,7 @@ extension EncounterDesk {
     return agent
   }
 
-  func retention() throws -> RetentionClient<AnyKeyspace> {
+  func retention() throws -> RetentionClient {
     RetentionClient(store, as: try retentionAgent(), timeout: try invocation.timeout())
   }
 

@@ -39,7 +39,7 @@ extension EncounterDesk {
     let isPlan: Bool = invocation.has("--plan")
     let reason: String = isPlan ? "" : try reference("the reference of the decision to erase")
     let storage: ArchiveStorage = try archiveStorage(Array(invocation.command.arguments.dropFirst()))
-    let cluster: RetentionClient<AnyKeyspace> = try retention()
+    let cluster: RetentionClient = try retention()
     let holds: LegalHoldStore = try legalHolds()
     try await cluster.requireErasable(with: storage, holds: holds)
     let show: (@autoclosure () -> String) -> Void = progressLine()
@@ -112,7 +112,7 @@ extension EncounterDesk {
 
   /// Resolves the PATIENT argument. An imported id is no longer found once its patient is erased, so this also looks
   /// among the erased patients: copies of archive files may still hold their data.
-  private func patientToErase(in cluster: RetentionClient<AnyKeyspace>) async throws -> ResourceAddress {
+  private func patientToErase(in cluster: RetentionClient) async throws -> ResourceAddress {
     do { return try await patientAddress() } catch {
       guard error.code == EncounterError.Code.notFound.name,
         let id = ResourceID(String(invocation.required(0).trimmingPrefix("\(R4.Patient.type)/")))

@@ -80,7 +80,7 @@ extension EncounterDesk {
 
   fileprivate func listHolds() async throws -> ExitCode {
     guard !invocation.command.arguments.isEmpty else { return print(try await legalHolds().list(of: nil)) }
-    let cluster: RetentionClient<AnyKeyspace> = try retention()
+    let cluster: RetentionClient = try retention()
     return print(try await cluster.holds(covering: cluster.records(of: patientAddress()), in: legalHolds()))
   }
 

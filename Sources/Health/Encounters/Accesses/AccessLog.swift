@@ -48,18 +48,18 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
   private static var repeatPeriod: Duration { .seconds(Access.repeatSeconds) }
   private static var batchMax: Int { Limits.transactionOperationsMax / 2 }
 
-  private let store: EncounterStore<Store>
+  private let store: StoreContext
   private let waitingMax: Int
   private let state: Mutex<AccessLogState> = Mutex(AccessLogState())
   package let journal: AccessJournal?
 
   /// - Parameter waitingMax: if more accesses wait for one nation, the oldest are dropped and counted.
   public convenience init(_ store: EncounterStore<Store>, waitingMax: Int = 100_000) {
-    self.init(store, journal: nil, waitingMax: waitingMax)
+    self.init(store.context, journal: nil, waitingMax: waitingMax)
   }
 
   /// - Parameter journal: keeps the waiting accesses on disk. Those that earlier processes left in it are queued.
-  package init(_ store: EncounterStore<Store>, journal: AccessJournal?, waitingMax: Int = 100_000) {
+  package init(_ store: StoreContext, journal: AccessJournal?, waitingMax: Int = 100_000) {
     self.store = store
     self.journal = journal
     self.waitingMax = waitingMax
@@ -203,7 +203,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
     guard !batch.isEmpty || isAnyWaiting else { return false }
     guard clock.left != nil else { throw EncounterError(.deadline, "the cluster did not answer in time") }
     if batch.isEmpty {
-      let now = try await store.clusterTime(of: nation, timeout: clock.rest)
+      let now = try await store.within(clock).clusterTime(of: nation)
       let taken = take(from: nation)
       do { batch = try await records(of: taken, in: nation, now: now, clock) } catch {
         state.withLock { state in
@@ -219,7 +219,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
         state.queues[nation]?.takenCount = 0
       }
     }
-    guard try await store.commit(accesses: batch, in: nation, clock) else { return true }
+    guard try await store.within(clock).commit(accesses: batch, in: nation) else { return true }
     let tickets = state.withLock { state in
       state.queues[nation]?.batch = []
       return exchange(&state.queues[nation, default: PendingAccessQueue()].batchTickets, with: [])
@@ -249,7 +249,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
   {
     let moment = ContinuousClock.now
     let encounters = taken.compactMap { if case .encounter(let id, _) = $0.access.subject { id } else { nil } }
-    let bodies = try await store.bodies(R4.Encounter.type, encounters, near: nation, clock)
+    let bodies = try await store.within(clock).bodies(R4.Encounter.type, encounters, near: nation)
     // Give all ids of the batch a common prefix, so that their rows share a page of the database index.
     let beginning = Identifier.random().high
     var seen: Set<Access> = []
@@ -257,7 +257,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
       if case .encounter = waiting.access.subject { true } else { false }
     }
     return (taken.filter(isOfCall) + taken.filter { !isOfCall($0) }).compactMap { waiting in
-      let at = (now ?? store.clock()).adding(milliseconds: -Int64((moment - waiting.at) / .milliseconds(1)))
+      let at = (now ?? store.localTime()).adding(milliseconds: -Int64((moment - waiting.at) / .milliseconds(1)))
       var record = RequestRecord(waiting.access, id: Identifier(high: beginning, low: .random(in: 0 ... .max)), at: at)
       if now != nil { record.clusterTime = at }
       switch waiting.access.subject {
@@ -306,10 +306,10 @@ extension RequestRecord {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Stores the records in one transaction. Returns false if the keyspace's encryption key has changed in the meantime,
   /// in which case the caller sends the same records again.
-  fileprivate func commit(accesses records: [RequestRecord], in nation: Nation, _ clock: Deadline)
+  fileprivate func commit(accesses records: [RequestRecord], in nation: Nation)
     async throws(EncounterError) -> Bool
   {
     guard let first = records.first.map({ Keys.request($0.request) }) else { return true }

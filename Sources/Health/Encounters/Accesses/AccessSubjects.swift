@@ -1,4 +1,4 @@
-package import QuartetBase
+import QuartetBase
 import QuartetIdentifiers
 package import QuartetJSON
 import QuartetModel
@@ -15,11 +15,10 @@ extension Access.Subject {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Returns the patients and encounters that each resource concerns, looking them up for resources without a patient
   /// reference. An element is nil if its lookup failed.
-  package func subjects(of versions: [StoredVersion], timeout: Interval) async -> [[Access.Subject]?] {
-    let clock = Deadline(timeout)
+  package func subjects(of versions: [StoredVersion]) async -> [[Access.Subject]?] {
     let unnamed = versions.indices.filter {
       [R4.Location.type, "Binary"].contains(versions[$0].name.type) || versions[$0].json.numberOfUnnamedPatient != nil
     }
@@ -27,9 +26,9 @@ extension EncounterStore {
       let version = versions[index]
       switch version.name.type {
       case R4.Location.type:
-        return try? await Access.Subject.all(of: version) + subjects(ofPlace: version.name.id, clock)
-      case "Binary": return try? await subjects(ofBinary: version, clock)
-      default: return try? await namedSubjects(of: version, clock)
+        return await unlessFailed { try await Access.Subject.all(of: version) + subjects(ofPlace: version.name.id) }
+      case "Binary": return await unlessFailed { try await subjects(ofBinary: version) }
+      default: return await unlessFailed { try await namedSubjects(of: version) }
       }
     }
     var all: [[Access.Subject]?] = versions.map(Access.Subject.all)
@@ -38,14 +37,14 @@ extension EncounterStore {
   }
 
   /// Returns the patients and the encounter that a resource identifies by reference or by NHS, CHI or H&C number.
-  func namedSubjects(of version: StoredVersion, _ clock: Deadline) async throws(EncounterError) -> [Access.Subject] {
+  func namedSubjects(of version: StoredVersion) async throws(EncounterError) -> [Access.Subject] {
     try await Access.Subject.all(of: version)
-      + holders(ofNumberIn: version.json, clock).map { .patient($0, near: .england) }
+      + holders(ofNumberIn: version.json).map { .patient($0, near: .england) }
   }
 
-  func holders(ofNumberIn resource: JSONValue, _ clock: Deadline) async throws(EncounterError) -> [ResourceID] {
+  func holders(ofNumberIn resource: JSONValue) async throws(EncounterError) -> [ResourceID] {
     guard let number = resource.numberOfUnnamedPatient else { return [] }
-    let found = try await findPatients(number, timeout: clock.rest)
+    let found = try await findPatients(number)
     if found.patients.isEmpty, let nation = found.silent.first {
       throw EncounterError(
         .unavailable, "'\(nation)' does not answer, so the patient's number could not be looked up there")
@@ -54,21 +53,21 @@ extension EncounterStore {
   }
 
   /// A Location has no patient reference, so this takes its subjects from the request that stored it.
-  func subjects(ofPlace id: ResourceID, _ clock: Deadline) async throws(EncounterError) -> [Access.Subject] {
-    guard let home = id.home, let request = try await firstRequest(of: R4.Location.type, id, clock) else { return [] }
-    let row = try await RecordReader(self) { clock.rest }.rows([Keys.request(request)], of: home)[0]
+  func subjects(ofPlace id: ResourceID) async throws(EncounterError) -> [Access.Subject] {
+    guard let home = id.home, let request = try await firstRequest(of: R4.Location.type, id) else { return [] }
+    let row = try await RecordReader(self).rows([Keys.request(request)], of: home)[0]
     guard let record = RequestRecord(row?.value?.bytes ?? [], request: request, home: home) else {
       throw EncounterError(.damaged, "the record of the request that stored a location cannot be read")
     }
     if record.operation != StoreResources.name, let call = record.encounter { return [.encounter(call, near: home)] }
     let others = record.writes.filter { [R4.ServiceRequest.type, R4.Encounter.type].contains($0.type) }
-    return try await current(others.map { ($0.type, $0.id) }, timeout: clock.rest)
+    return try await current(others.map { ($0.type, $0.id) })
       .filter { $0.json.patientPlaces.contains(id) }.flatMap(Access.Subject.all)
   }
 
-  func firstRequest(of type: String, _ id: ResourceID, _ clock: Deadline) async throws(EncounterError) -> Identifier? {
+  func firstRequest(of type: String, _ id: ResourceID) async throws(EncounterError) -> Identifier? {
     guard let home = id.home else { return nil }
-    let heads = try await RecordReader(self) { clock.rest }.rows(
+    let heads = try await RecordReader(self).rows(
       [Keys.oldHead(type, id, 1), Keys.head(type, id)], of: home)
     return ResourceHead((heads[0] ?? heads[1])?.value?.bytes ?? [])?.request
   }

@@ -1,4 +1,4 @@
-package import QuartetBase
+import QuartetBase
 import QuartetClient
 import QuartetJSON
 import QuartetModel
@@ -50,10 +50,10 @@ extension JSONValue {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Returns the Binaries that these resources use and that name no patient, so that no search of a record finds them.
-  package func attachments(of resources: [StoredJSON], timeout: Interval) async throws(EncounterError) -> [StoredJSON] {
-    var reader: RecordReader<Store> = RecordReader(self) { timeout }
+  package func attachments(of resources: [StoredJSON]) async throws(EncounterError) -> [StoredJSON] {
+    var reader: RecordReader = RecordReader(self)
     var found: [StoredJSON] = []
     for resource in resources {
       // Skip an unresolved URL of a renamed resource. It has its source's id, which may be another patient's Binary here.
@@ -67,13 +67,12 @@ extension EncounterStore {
 
   /// Returns the patients and encounters of a Binary and of the documents that use it. In the result, `everybody`
   /// represents an unknown patient.
-  func subjects(ofBinary binary: StoredVersion, _ clock: Deadline) async throws(EncounterError) -> [Access.Subject] {
+  func subjects(ofBinary binary: StoredVersion) async throws(EncounterError) -> [Access.Subject] {
     let id: ResourceID = binary.name.id
     let unknown: Access.Subject = .everybody(id.home ?? .england)
     let silent: [Nation] = try await silentNations(within: min(clock.rest / 2, .seconds(1)))
-    let damage = CorruptRowLog()
-    let copies = without(silent, lastKnown: silent).reportingDamage { damage.note($0) }
-    var reader = RecordReader(copies) { clock.rest }
+    let (copies, gaps) = readingStale(silent).observed()
+    var reader = RecordReader(copies)
     var ranges: [Nation: [KeyRange]] = [:]
     for nation in Nation.allCases {
       // Imported ids are not unique across nations. Skip another nation that has its own Binary with this id, because
@@ -84,13 +83,13 @@ extension EncounterStore {
       ranges[nation] = [KeyRange(prefix: Key(Keys.users(ofBinary: id)))]
     }
     let names: [ResourceName] = try await reader.names(in: ranges)
-    var subjects: [Access.Subject] = try await namedSubjects(of: binary, clock)
+    var subjects: [Access.Subject] = try await namedSubjects(of: binary)
     let documents: [ResourceName] = names.filter { $0.type != "Binary" }
     if subjects.isEmpty, documents.count == names.count { subjects = [unknown] }
-    for document in try await copies.current(documents.map { ($0.type, $0.id) }, timeout: clock.rest) {
-      let own: [Access.Subject] = try await namedSubjects(of: document, clock)
+    for document in try await copies.current(documents.map { ($0.type, $0.id) }) {
+      let own: [Access.Subject] = try await namedSubjects(of: document)
       subjects += own.isEmpty || document.json.holdsRestrictedPatient ? own + [unknown] : own
     }
-    return subjects.isEmpty || !damage.rows.isEmpty ? subjects + [unknown] : subjects
+    return subjects.isEmpty || !gaps.damaged.isEmpty ? subjects + [unknown] : subjects
   }
 }

@@ -1,20 +1,15 @@
-public import QuartetBase
+package import QuartetBase
 import QuartetClient
 import QuartetModel
 import QuartetWire
 
-extension EncounterStore {
+extension StoreContext {
   private static var accessesAtOnce: Int { 500 }
   private static var badCursor: EncounterError {
     EncounterError(.invalid, "the cursor does not come from this search: start again without it")
   }
 
-  /// Lists who has read or written a person's data in all four nations, the latest first.
-  ///
-  /// The list covers the person's merged records, unmerged records that are certainly theirs, and the records created
-  /// for calls that were later linked to them. An archived call appears as one entry with the operation `archive`.
-  /// - Parameter patient: pass the id ``Access/everybody`` to get the reads of multi-patient lists.
-  public func accesses(to patient: ResourceID, limit: Int = .max, timeout: Interval = .seconds(5))
+  package func accesses(to patient: ResourceID, limit: Int = .max)
     async throws(EncounterError) -> [RecordedAccess]
   {
     var query = AccessQuery(patient: patient)
@@ -22,7 +17,7 @@ extension EncounterStore {
     var all = AccessPage()
     while all.accesses.count < limit {
       let page = try await accesses(
-        matching: query, after: all.next, limit: min(limit - all.accesses.count, 1_000), timeout: timeout)
+        matching: query, after: all.next, limit: min(limit - all.accesses.count, 1_000))
       all = AccessPage(accesses: all.accesses + page.accesses, next: page.next, archivings: page.archivings)
       if page.next == nil { break }
     }
@@ -33,24 +28,24 @@ extension EncounterStore {
   /// Returns one page of the access log. If the query names a patient, the latest entry comes first. Otherwise entries
   /// are grouped by nation, in the order in which they were stored.
   package func accesses(
-    matching query: AccessQuery, after cursor: String?, limit: Int, without silent: [Nation] = [], timeout: Interval
+    matching query: AccessQuery, after cursor: String?, limit: Int, without silent: [Nation] = []
   ) async throws(EncounterError) -> AccessPage {
     var page: AccessPage
     if let patient = query.patient {
-      page = try await without(silent).listAccesses(of: patient, query, after: cursor, limit: limit, timeout)
+      page = try await without(silent).listAccesses(of: patient, query, after: cursor, limit: limit)
     } else {
-      page = try await scanAccesses(query, after: cursor, limit: limit, without: silent, timeout)
+      page = try await scanAccesses(query, after: cursor, limit: limit, without: silent)
     }
     if query.patient == nil || query.patient?.text == Access.everybody {
       page.warnings = try await without(silent).archiveWarnings(
-        in: Nation.allCases, since: query.from, timeout: timeout)
+        in: Nation.allCases, since: query.from)
     }
     guard query.patient != nil else { return page }
     // Fill in missing certificate names from the rows' history. The record of a write by a command or the library holds
     // only the user name that the caller claimed.
     let listed = page.accesses
     let writers = await Set(listed.indices.filter { listed[$0].certificate == nil }).results { place in
-      try? await firstWriter(of: listed[place], timeout / 2)
+      await unlessFailed { try await allowingEachRead(timeout / 2).firstWriter(of: listed[place]) }
     }
     for (place, writer) in writers { page.accesses[place].certificate = writer }
     // Sort again: the index orders a request from a paper form by the time on the form, not by when it was entered.
@@ -58,9 +53,9 @@ extension EncounterStore {
     return page
   }
 
-  package func access(_ request: Identifier, timeout: Interval) async throws(EncounterError) -> RecordedAccess? {
+  package func access(_ request: Identifier) async throws(EncounterError) -> RecordedAccess? {
     let answers = try await inEachNation { (nation) async throws(QuartetError) in
-      try await store(of: nation).get(Keys.request(request), options: ReadOptions(timeout: timeout)).value
+      try await store(of: nation).get(Keys.request(request), options: clock.reading).value
     }
     let found = answers.heard.compactMap { access(in: $0.value, request, of: $0.nation) }
     if found.isEmpty { _ = try answers.all() }
@@ -85,21 +80,21 @@ extension EncounterStore {
     }
   }
 
-  private func loggedPerson(_ patient: ResourceID, _ timeout: Interval) async throws(EncounterError) -> PersonLogScope {
+  private func loggedPerson(_ patient: ResourceID) async throws(EncounterError) -> PersonLogScope {
     guard patient.text != Access.everybody else { return PersonLogScope(records: [patient]) }
-    let located = try await read(R4.Patient.self, patient, includingHidden: true, timeout: timeout).id
-    let related = try await RecordSearch(self, located, withRelated: true, scanning: []) { timeout }.related
+    let located = try await read(R4.Patient.self, patient, includingHidden: true).id
+    let related = try await RecordSearch(self, located, withRelated: true, scanning: []).related
     var person = PersonLogScope(possible: related.filter { !$0.isCertain && !$0.isCaller }.map(\.record.id))
     for id in [located] + related.filter(\.isCertain).map(\.record.id) {
-      var search = try await RecordSearch(self, id, scanning: []) { timeout }
+      var search = try await RecordSearch(self, id, scanning: [])
       // Include the Patient record that was created with each call, because linking the call may have left it unmerged.
       let calls = try await search.encounters(limit: .max).map(\.encounter)
-      person.records.formUnion(search.ids + (try await RecordReader(self) { timeout }.callers(of: calls)))
+      person.records.formUnion(search.ids + (try await RecordReader(self).callers(of: calls)))
       person.calls.formUnion(calls)
       person.warnings += search.warnings
-      for call in try await current(calls.map { (R4.Encounter.type, $0) }, timeout: timeout) {
+      for call in try await current(calls.map { (R4.Encounter.type, $0) }) {
         person.archived[call.name.id] = RecordedAccess(archivingOf: call, patient: id)
-        let earlier = try await versions(Array(1..<max(call.name.version, 1)), upTo: call, timeout: timeout)
+        let earlier = try await versions(Array(1..<max(call.name.version, 1)), upTo: call)
         person.formerPatients.formUnion(earlier.compactMap { R4.Encounter(json: $0.json)?.patient })
       }
     }
@@ -109,20 +104,20 @@ extension EncounterStore {
   /// Returns one page of a patient's entries. The cursor is the suffix (time and request id) of the last index key
   /// examined.
   private func listAccesses(
-    of patient: ResourceID, _ query: AccessQuery, after cursor: String?, limit: Int, _ timeout: Interval
+    of patient: ResourceID, _ query: AccessQuery, after cursor: String?, limit: Int
   ) async throws(EncounterError) -> AccessPage {
     if let cursor, cursor.wholeMatch(of: /\d{15}\/[0-9a-f]{32}/) == nil { throw Self.badCursor }
-    let person = try await loggedPerson(patient, timeout)
+    let person = try await loggedPerson(patient)
     let clock = Deadline(timeout / 2)
     var page = AccessPage(
       next: cursor, possible: person.possible,
       warnings: person.warnings + EncounterWarning.archived(Array(person.archived.keys)),
       archivings: Array(person.archived.values))
     repeat {
-      let lines = try await auditLines(of: person.records.union(person.formerPatients), before: page.next, timeout)
+      let lines = try await auditLines(of: person.records.union(person.formerPatients), before: page.next)
       var found: [Key: RecordedAccess] = [:]
       for (nation, lines) in Dictionary(grouping: lines, by: \.nation) {
-        let read = try await accesses(at: lines.map(\.key), in: nation, timeout)
+        let read = try await accesses(at: lines.map(\.key), in: nation)
         for line in lines where read[line.key] == nil {
           reportDamage(Keys.request(ofAudit: line.key).map(Keys.request) ?? line.key, of: nation)
         }
@@ -131,7 +126,7 @@ extension EncounterStore {
       for line in lines {
         if var access = found[line.key], person.has(access) {
           if access.certificate == nil, query.admitsForAnyReader(access), !query.admitsReader(of: access) {
-            access.certificate = try await firstWriter(of: access, timeout)
+            access.certificate = try await firstWriter(of: access)
           }
           if query.admits(access) {
             // Stop at the limit, unless this row has the same cursor as the previous one. A request can have audit rows
@@ -147,7 +142,7 @@ extension EncounterStore {
     return page
   }
 
-  private func auditLines(of ids: Set<ResourceID>, before cursor: String?, _ timeout: Interval)
+  private func auditLines(of ids: Set<ResourceID>, before cursor: String?)
     async throws(EncounterError) -> [(cursor: String, key: Key, nation: Nation)]
   {
     let answers = try await inEachNation { (nation) async throws(QuartetError) in
@@ -156,7 +151,7 @@ extension EncounterStore {
         let start = whole.start.bytes
         let range = cursor.map { KeyRange(start: whole.start, end: Key(start + $0.utf8)) } ?? whole
         var pages = store(of: nation).pages(
-          RangeQuery(range: range, reverse: true), size: Self.accessesAtOnce, options: ReadOptions(timeout: timeout)
+          RangeQuery(range: range, reverse: true), size: Self.accessesAtOnce, options: clock.reading
         ).makeAsyncIterator()
         var keys: [Key] = []
         while keys.count < Self.accessesAtOnce, let page = try await pages.next() {
@@ -173,11 +168,11 @@ extension EncounterStore {
 
   /// Returns the name in the certificate that first wrote the request record. Falls back to the audit index row,
   /// because archiving may have rewritten the record but does not rewrite that row.
-  private func firstWriter(of access: RecordedAccess, _ timeout: Interval) async throws(EncounterError) -> String? {
+  private func firstWriter(of access: RecordedAccess) async throws(EncounterError) -> String? {
     guard access.isRecalled.value != true else { return nil }
     for key in [Keys.request(access.request), access.line] {
       let first = try await reading { () async throws(QuartetError) in
-        try await rawStore(of: access.nation).history(key, options: ReadOptions(timeout: timeout)).value.items.last
+        try await rawStore(of: access.nation).history(key, options: clock.reading).value.items.last
       }
       if let first, first.item.version == 1 { return first.stamp?.certificate }
     }
@@ -189,11 +184,11 @@ extension EncounterStore {
   /// Returns one page of entries across all patients, by scanning the audit rows in revision order. A keyspace already
   /// stores rows in that order, so no time index is needed, even for entries from earlier releases.
   private func scanAccesses(
-    _ query: AccessQuery, after cursor: String?, limit: Int, without silent: [Nation], _ timeout: Interval
+    _ query: AccessQuery, after cursor: String?, limit: Int, without silent: [Nation]
   ) async throws(EncounterError) -> AccessPage {
     let parts = cursor?.wholeMatch(of: /([a-z-]+)\.(\d{1,18})\.(\d{1,9})/)
     guard let first = cursor == nil ? .england : parts.flatMap({ Nation(String($0.1)) }) else { throw Self.badCursor }
-    let (clock, options) = (Deadline(timeout / 2), ReadOptions(timeout: timeout))
+    let (clock, options) = (Deadline(timeout / 2), self.clock.reading)
     var found: [RecordedAccess] = []
     for nation in Nation.allCases.drop(while: { $0 != first }) where !silent.contains(nation) {
       guard let source = rawStore(of: nation) as? any ChangeSource else {
@@ -216,10 +211,10 @@ extension EncounterStore {
         // Key rotation rewrites every row, so one log entry can appear several times in the history of changes. To list
         // it once, use the row's first version, and use a later version only if compaction has removed the first.
         let rows = page.rows.filter { $0.version == 1 || $0.value != nil && $0.revision <= page.compacted }
-        let read = try await accesses(at: rows.map(\.key), in: nation, timeout)
+        let read = try await accesses(at: rows.map(\.key), in: nation)
         // A recall creates an entry's row anew. Skip the row's earlier creations, which the history may still hold.
         let recalled: [Key] = read.filter { $0.value.isRecalled.value == true }.map(\.key)
-        let current: [KeyValue?] = try await RecordReader(self) { timeout }.rows(recalled, of: nation)
+        let current: [KeyValue?] = try await RecordReader(self).rows(recalled, of: nation)
         let created: [Key: Revision] = zip(recalled, current).reduce(into: [:]) { $0[$1.0] = $1.1?.createRevision }
         func creation(of key: Key) -> Revision { created[key] ?? .zero }
         for row in rows where row.revision >= creation(of: row.key) {
@@ -245,11 +240,11 @@ extension EncounterStore {
 
   // MARK: Records
 
-  private func accesses(at lines: [Key], in nation: Nation, _ timeout: Interval) async throws(EncounterError)
+  private func accesses(at lines: [Key], in nation: Nation) async throws(EncounterError)
     -> [Key: RecordedAccess]
   {
     let wanted = lines.compactMap { line in Keys.request(ofAudit: line).map { (line: line, request: $0) } }
-    let rows = try await RecordReader(self) { timeout }.rows(wanted.map { Keys.request($0.request) }, of: nation)
+    let rows = try await RecordReader(self).rows(wanted.map { Keys.request($0.request) }, of: nation)
     var found: [Key: RecordedAccess] = [:]
     for ((line, request), row) in zip(wanted, rows) {
       if let access = access(in: row, request, of: nation), Keys.audit(access.patient).contains(line) {
@@ -260,8 +255,10 @@ extension EncounterStore {
     // it. A recalled record also has a row that names its original writer (`Keys.firstWriter`). Services have no
     // permission to write that row, so check that it exists.
     let recalled = Array(found.values.filter { $0.isRecalled.value == true })
-    let writers = try? await RecordReader(self) { timeout }.rows(
-      recalled.map { Keys.firstWriter(of: $0.request) }, of: nation)
+    let writers = await unlessFailed {
+      try await RecordReader(self).rows(
+        recalled.map { Keys.firstWriter(of: $0.request) }, of: nation)
+    }
     for (access, row) in zip(recalled, writers ?? []) {
       found[access.line]?.isRecalled.value = row != nil
       if let name = row?.value?.bytes, !name.isEmpty {

@@ -1,4 +1,4 @@
-package import QuartetBase
+import QuartetBase
 import QuartetJSON
 
 /// Whether a person's data is restricted.
@@ -24,24 +24,26 @@ package enum RestrictionStatus: Hashable, Sendable {
   package var isRestricted: Bool { if case .restricted = self { true } else { false } }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Determines for each subject whether its data is restricted. It is if any Patient record that is, or may be, that
   /// person's has a restricting security label.
   ///
   /// For an unreachable nation, related records are searched with stale reads, so that its outage does not block access
   /// to everybody's data. If the person's own record is in that nation, a stale read can prove a restriction but cannot
   /// rule one out, so the result is at best `unchecked`.
-  package func restrictions(of subjects: Set<Access.Subject>, timeout: Interval) async -> [Access.Subject:
+  package func restrictions(of subjects: Set<Access.Subject>) async -> [Access.Subject:
     RestrictionStatus]
   {
     guard !subjects.isEmpty else { return [:] }
-    let clock = Deadline(timeout)
-    let silent = (try? await silentNations(within: min(timeout / 2, .seconds(1)))) ?? Nation.allCases
-    let copies = without(silent, lastKnown: silent)
+    let store = await readingAhead(about: Array(subjects))
+    let silent =
+      await unlessFailed { try await store.silentNations(within: min(timeout / 2, .seconds(1))) }
+      ?? Nation.allCases
+    let copies = store.readingStale(silent)
     let named = await subjects.results { subject in
       var isLabelled = false
       let found = await copies.checking { (store) async throws(EncounterError) in
-        try await store.records(of: subject, clock) { isLabelled = $0.statedAlerts.contains(.restricted) }
+        try await store.records(of: subject) { isLabelled = $0.statedAlerts.contains(.restricted) }
       }
       return isLabelled ? (records: found.records, doubt: .restricted(by: found.records)) : found
     }
@@ -52,7 +54,7 @@ extension EncounterStore {
     .results { subject -> RestrictionStatus? in
       guard case .patient(let id, let home) = subject else { return nil }
       let found = await copies.checking { (store) async throws(EncounterError) in
-        try await store.restrictedRecords(relatedTo: id, clock)
+        try await store.restrictedRecords(relatedTo: id)
       }
       guard found.records.isEmpty else { return .restricted(by: found.records) }
       return RestrictionStatus([found.doubt, silent.contains(home) ? .unchecked : .unrestricted])
@@ -63,12 +65,11 @@ extension EncounterStore {
   }
 
   /// Returns the open tasks of a call and of those that reopened it. A nation that does not answer is left out.
-  package func openTasks(of encounter: ResourceID, timeout: Interval) async -> [R4.Task] {
-    let clock = Deadline(timeout)
+  package func openTasks(of encounter: ResourceID) async -> [R4.Task] {
     var (waiting, seen): ([ResourceID], Set<ResourceID>) = ([encounter], [encounter])
     var tasks: [R4.Task] = []
     while let call = waiting.popLast() {
-      let parts = await callParts(of: call, types: [R4.Task.type, R4.Encounter.type], clock).read
+      let parts = await callParts(of: call, types: [R4.Task.type, R4.Encounter.type]).read
       tasks += parts.compactMap { R4.Task(json: $0.json) }.filter { $0.status?.isOpen == true }
       waiting += parts.filter { $0.type == R4.Encounter.type && seen.insert($0.id).inserted }.map(\.id)
     }
@@ -78,10 +79,10 @@ extension EncounterStore {
   private func checking(_ search: (Self) async throws(EncounterError) -> [ResourceID]) async
     -> (records: [ResourceID], doubt: RestrictionStatus)
   {
-    let damage = CorruptRowLog()
+    let (store, gaps) = observed()
     do {
-      let records = try await search(reportingDamage { damage.note($0) })
-      return (records, damage.rows.isEmpty ? .unrestricted : .restricted(by: []))
+      let records = try await search(store)
+      return (records, gaps.damaged.isEmpty ? .unrestricted : .restricted(by: []))
     } catch {
       return ([], error.code == .damaged ? .restricted(by: []) : .unchecked)
     }
@@ -89,10 +90,10 @@ extension EncounterStore {
 
   /// Resolves a subject to the ids of its stored Patient records. Each id includes its home nation.
   /// - Parameter inspect: is given the subject's call, if it is one.
-  private func records(of subject: Access.Subject, _ clock: Deadline, inspect: (R4.Encounter) -> Void = { _ in })
+  private func records(of subject: Access.Subject, inspect: (R4.Encounter) -> Void = { _ in })
     async throws(EncounterError) -> [ResourceID]
   {
-    var reader = RecordReader(self) { clock.rest }
+    var reader = RecordReader(self)
     switch subject {
     case .everybody: return []
     case .patient(let id, let nation):
@@ -100,35 +101,35 @@ extension EncounterStore {
     case .encounter(let id, let nation):
       guard let call = try await reader.find(R4.Encounter.type, id, near: nation) else { return [] }
       R4.Encounter(json: call.json).map(inspect)
-      let holders = try await holders(ofNumberIn: call.json, clock)
+      let holders = try await holders(ofNumberIn: call.json)
       guard let patient = PatientReference(in: call.json)?.record else { return holders }
-      return try await records(of: .patient(patient, near: call.nation), clock) + holders
+      return try await records(of: .patient(patient, near: call.nation)) + holders
     }
   }
 
-  private func restrictedRecords(relatedTo id: ResourceID, _ clock: Deadline) async throws(EncounterError)
+  private func restrictedRecords(relatedTo id: ResourceID) async throws(EncounterError)
     -> [ResourceID]
   {
-    async let linked = outcome { () async throws(EncounterError) in try await records(linkedInPlaceOf: id, clock) }
-    async let own = outcome { () async throws(EncounterError) in try await restrictedRecords(of: id, clock) }
+    async let linked = outcome { () async throws(EncounterError) in try await records(linkedInPlaceOf: id) }
+    async let own = outcome { () async throws(EncounterError) in try await restrictedRecords(of: id) }
     let answers = await (own: own, linked: linked)
     var found = try answers.own.get()
     guard found.isEmpty else { return found }
-    for other in try answers.linked.get() where found.isEmpty { found = try await restrictedRecords(of: other, clock) }
+    for other in try answers.linked.get() where found.isEmpty { found = try await restrictedRecords(of: other) }
     return found
   }
 
   /// If this record was created with a call, returns the other records that the call is linked to. Linking may leave
   /// this record unmerged, and it still holds details that the caller gave about that patient.
-  private func records(linkedInPlaceOf id: ResourceID, _ clock: Deadline) async throws(EncounterError) -> [ResourceID] {
-    guard id.isMadeHere, let home = id.home, let request = try await firstRequest(of: R4.Patient.type, id, clock)
+  private func records(linkedInPlaceOf id: ResourceID) async throws(EncounterError) -> [ResourceID] {
+    guard id.isMadeHere, let home = id.home, let request = try await firstRequest(of: R4.Patient.type, id)
     else { return [] }
     let call = ResourceID(home: home, request: request, role: "encounter")
-    return try await records(of: .encounter(call, near: home), clock).filter { $0 != id }
+    return try await records(of: .encounter(call, near: home)).filter { $0 != id }
   }
 
-  private func restrictedRecords(of id: ResourceID, _ clock: Deadline) async throws(EncounterError) -> [ResourceID] {
-    var reader = RecordReader(self) { clock.rest }
+  private func restrictedRecords(of id: ResourceID) async throws(EncounterError) -> [ResourceID] {
+    var reader = RecordReader(self)
     guard let person = try await reader.patient(id) else { return [] }
     let survivor = try await reader.person(of: person)
     // After a merge, a "restricted" label on either record counts, unless the surviving record explicitly lifts the
@@ -136,7 +137,7 @@ extension EncounterStore {
     let deciding = survivor.resource.deniedAlerts.contains(.restricted) ? [survivor] : [person, survivor]
     if deciding.contains(where: { $0.resource.alerts.contains(.restricted) }) { return [survivor.id] }
     let search = try await RecordSearch(
-      self, survivor.id, withRelated: true, having: .restricted, scanning: [], reusing: reader, timeout: reader.timeout)
+      self, survivor.id, withRelated: true, having: .restricted, scanning: [], reusing: reader)
     return search.related.map(\.record.id)
   }
 }

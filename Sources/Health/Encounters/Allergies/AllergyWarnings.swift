@@ -42,8 +42,8 @@ extension CheckReader {
   func readSubstances(of warnings: inout [EncounterWarning], near nation: Nation) async {
     for place in warnings.indices where warnings[place].substance != nil && warnings[place].owner.value == nil {
       guard let name = warnings[place].about.first.flatMap({ LocalReference($0) }) else { continue }
-      let found: CheckResult<(json: JSONValue, owner: ResourceID)?> = await read(.substances) { store, clock in
-        var reader = RecordReader(store) { clock.rest }
+      let found: CheckResult<(json: JSONValue, owner: ResourceID)?> = await read(.substances) { store in
+        var reader = RecordReader(store)
         guard let allergy = try await reader.find(R4.AllergyIntolerance.type, name.id, near: nation),
           let owner = try await reader.owner(of: allergy)
         else { return nil }

@@ -1,4 +1,4 @@
-public import QuartetBase
+package import QuartetBase
 import QuartetClient
 import QuartetJSON
 import QuartetModel
@@ -42,15 +42,11 @@ extension R4.Encounter {
   }
 }
 
-extension EncounterStore {
-  /// Returns a warning if archiving may have removed entries from multi-patient lists in these nations. Such lists are
-  /// a pharmacy's items, a clinic's slots and appointments, and the access log.
-  ///
-  /// - Parameter start: how far back the list reaches, or nil if it has no limit.
-  public func archiveWarnings(in nations: [Nation], since start: Instant? = nil, timeout: Interval = .seconds(5))
+extension StoreContext {
+  package func archiveWarnings(in nations: [Nation], since start: Instant? = nil)
     async throws(EncounterError) -> [EncounterWarning]
   {
-    guard let horizon = try await archiveHorizons(of: Set(nations), timeout).values.max(), start.orEarliest <= horizon
+    guard let horizon = try await archiveHorizons(of: Set(nations)).values.max(), start.orEarliest <= horizon
     else {
       return []
     }
@@ -64,13 +60,13 @@ extension EncounterStore {
   ///
   /// An unparsable value is treated as the current time, meaning that anything may be archived. A service has
   /// permission to overwrite the row, though not to delete it, and corrupting the row must not suppress the warnings.
-  private func archiveHorizons(of nations: Set<Nation>, _ timeout: Interval) async throws(EncounterError) -> [Nation:
+  private func archiveHorizons(of nations: Set<Nation>) async throws(EncounterError) -> [Nation:
     Instant]
   {
     let answers: Answers<KeyValue?> = try await inEachNation { (nation) async throws(QuartetError) in
       guard nations.contains(nation) else { return nil }
       do throws(QuartetError) {
-        return try await store(of: nation).get([Keys.archiveHorizon], options: ReadOptions(timeout: timeout)).value[0]
+        return try await store(of: nation).get([Keys.archiveHorizon], options: clock.reading).value[0]
       } catch {
         // Ignore a permission error, so that lists keep working for custom roles that were defined for an earlier
         // release.
@@ -80,27 +76,27 @@ extension EncounterStore {
     }
     return try answers.all().reduce(into: [:]) { horizons, answer in
       horizons[answer.nation] = answer.value.map {
-        Instant(String(decoding: $0.value?.bytes ?? [], as: UTF8.self)) ?? clock()
+        Instant(String(decoding: $0.value?.bytes ?? [], as: UTF8.self)) ?? localTime()
       }
     }
   }
 
   /// Returns a warning that lists the archived calls among `calls`. Each id must include its home nation.
-  package func archiveWarnings(about calls: [ResourceID], timeout: Interval) async throws(EncounterError)
+  package func archiveWarnings(about calls: [ResourceID]) async throws(EncounterError)
     -> [EncounterWarning]
   {
     var archived: [ResourceID] = []
-    for nation in try await archiveHorizons(of: Set(calls.compactMap(\.home)), timeout).keys {
-      archived += try await stubs(among: calls.filter { $0.home == nation }, in: nation, timeout)
+    for nation in try await archiveHorizons(of: Set(calls.compactMap(\.home))).keys {
+      archived += try await stubs(among: calls.filter { $0.home == nation }, in: nation)
     }
     return EncounterWarning.archived(archived)
   }
 
-  func stubs(among calls: [ResourceID], in nation: Nation, _ timeout: Interval) async throws(EncounterError)
+  func stubs(among calls: [ResourceID], in nation: Nation) async throws(EncounterError)
     -> [ResourceID]
   {
     let ids: [ResourceID] = Array(Set(calls))
-    var reader: RecordReader<Store> = RecordReader(self) { timeout }
+    var reader: RecordReader = RecordReader(self)
     reader.takesLastKnown = true
     let rows: [KeyValue?] = try await reader.rows(ids.map { Keys.body(R4.Encounter.type, $0) }, of: nation)
     return zip(ids, rows).filter { $1?.json.flatMap { R4.Encounter(json: $0) }?.archiveFile != nil }.map(\.0)
@@ -108,10 +104,10 @@ extension EncounterStore {
 
   /// Adds a hint to a `not-found` error that the resource may be archived. This cannot be known for certain, because an
   /// archived resource of a call leaves nothing behind under its own id.
-  package func mentioningArchive(in error: EncounterError, timeout: Interval) async -> EncounterError {
+  package func mentioningArchive(in error: EncounterError) async -> EncounterError {
     guard error.code == .notFound, let missing = error.about.first.flatMap({ LocalReference($0) }),
       ArchivableResources.types.contains(missing.type),
-      (try? await archiveWarnings(in: missing.id.home.map { [$0] } ?? Nation.allCases, timeout: timeout))?.isEmpty
+      (await unlessFailed { try await archiveWarnings(in: missing.id.home.map { [$0] } ?? Nation.allCases) })?.isEmpty
         == false
     else { return error }
     var explained: EncounterError = error
@@ -127,7 +123,7 @@ extension StoreResources: StagedOperation {
   /// The check runs before the import's transaction. A transaction has a limited number of compares, too few to guard
   /// every encounter that the batch refers to. So the check can race with archiving: a resource that arrives just as
   /// its encounter is being archived is accepted, and stays in the cluster.
-  func check<Store>(_ reader: CheckReader<Store>, _ request: Request) async throws(EncounterError) {
+  func check(_ reader: CheckReader, _ request: Request) async throws(EncounterError) {
     do {
       try await check(resources, reader)
     } catch {
@@ -139,7 +135,7 @@ extension StoreResources: StagedOperation {
       }
       guard names.count == resources.count else { throw error }
       let isStored: [Bool] = try await reader.read(.archivedCalls) {
-        try await $0.stored(names, at: nation, timeout: $1.rest).map { $0 != nil }
+        try await $0.allowingEachRead($0.timeout).stored(names, at: nation).map { $0 != nil }
       }.get()
       guard isStored.contains(true) else { throw error }
       try await check(zip(resources, isStored).filter { !$0.1 }.map(\.0), reader)
@@ -160,7 +156,7 @@ extension StoreResources: StagedOperation {
     }
   }
 
-  private func check<Store>(_ resources: [JSONValue], _ reader: CheckReader<Store>) async throws(EncounterError) {
+  private func check(_ resources: [JSONValue], _ reader: CheckReader) async throws(EncounterError) {
     let given: [String?] = resources.filter { $0.resourceType == R4.Encounter.type }.map { $0["id"]?.string }
     let calls: [ResourceID] = resources.filter { ArchivableResources.includes($0, isImported: true) }
       .compactMap(\.encounterReferred).filter { !given.contains($0.text) }
@@ -173,16 +169,16 @@ extension StoreResources: StagedOperation {
       }
       warnings =
         await reader.read(.archivedCalls, about: about) {
-          try await $0.archiveWarnings(about: abroad, timeout: $1.rest / 2)
+          try await $0.within($0.timeout / 2).archiveWarnings(about: abroad)
         }.value ?? []
     }
-    let (reserved, stubs): ([String], [ResourceID]) = try await reader.read(.archivedCalls) { store, clock in
+    let (reserved, stubs): ([String], [ResourceID]) = try await reader.read(.archivedCalls) { store in
       let ids: [(key: Key, name: String)] = archiveRows(of: resources, store.secrets)
-      guard !ids.isEmpty || !calls.isEmpty, try await !store.archiveWarnings(in: [nation], timeout: clock.rest).isEmpty
+      guard !ids.isEmpty || !calls.isEmpty, try await !store.archiveWarnings(in: [nation]).isEmpty
       else { return ([], []) }
-      let rows: [KeyValue?] = try await RecordReader(store) { clock.rest }.rows(ids.map(\.key), of: nation)
+      let rows: [KeyValue?] = try await RecordReader(store).rows(ids.map(\.key), of: nation)
       return (
-        zip(ids, rows).filter { $1 != nil }.map(\.0.name), try await store.stubs(among: calls, in: nation, clock.rest)
+        zip(ids, rows).filter { $1 != nil }.map(\.0.name), try await store.stubs(among: calls, in: nation)
       )
     }.get()
     warnings += EncounterWarning.archived(stubs)

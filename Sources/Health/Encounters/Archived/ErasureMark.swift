@@ -1,4 +1,4 @@
-package import QuartetBase
+import QuartetBase
 import QuartetJSON
 
 // An erasure takes many transactions. Its first one tags the Patient resource, and its last one deletes that resource.
@@ -46,19 +46,23 @@ extension Staged {
   }
 }
 
-extension EncounterStore {
-  /// Returns a warning if the call's patient is being erased. It ignores failures, so that a call can be read while its
-  /// patient's nation is unreachable.
-  package func erasureWarnings(aboutCall id: ResourceID, timeout: Interval) async -> [EncounterWarning] {
-    let clock: Deadline = Deadline(timeout)
-    var reader: RecordReader<Store> = RecordReader(self) { clock.rest }
+extension StoreContext {
+  /// Returns a warning if the call's patient is being erased, or if that could not be checked. It does not throw, so
+  /// that a call can be read while its patient's nation is unreachable.
+  package func erasureWarnings(aboutCall id: ResourceID) async -> [EncounterWarning] {
+    var reader: RecordReader = RecordReader(self)
     reader.takesLastKnown = true
-    // An erasure never touches an open call, so such a call's patient need not be read.
-    guard let stored = try? await reader.find(R4.Encounter.type, id, near: nil),
-      let call = R4.Encounter(json: stored.json), call.status?.isTerminal != false || call.status == .unknown,
-      let patient = call.patient, let record = try? await reader.patient(patient, near: stored.nation),
-      let survivor = try? await reader.person(of: record)
-    else { return [] }
-    return survivor.resource.erasureWarnings(survivor.id)
+    do {
+      // An erasure never touches an open call, so such a call's patient need not be read.
+      guard let stored = try await reader.find(R4.Encounter.type, id, near: nil),
+        let call = R4.Encounter(json: stored.json), call.status?.isTerminal != false || call.status == .unknown,
+        let patient = call.patient, let record = try await reader.patient(patient, near: stored.nation)
+      else { return [] }
+      let survivor = try await reader.person(of: record)
+      return survivor.resource.erasureWarnings(survivor.id)
+    } catch {
+      let text: String = "the patient's record could not be read, so it is not known whether it is being erased"
+      return error.code == .unauthorised ? [] : [EncounterWarning(.unchecked, text)]
+    }
   }
 }

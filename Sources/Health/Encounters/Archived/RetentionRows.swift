@@ -38,11 +38,11 @@ package struct ArchiveMove: Sendable {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Returns true if `part` refers to the same person as the call's current version, or has no patient reference. Such
   /// a resource can be attributed to the right patient without the call's earlier versions.
   package func namesPatient(
-    of call: R4.Encounter, in home: Nation, _ part: JSONValue, in nation: Nation, timeout: Interval
+    of call: R4.Encounter, in home: Nation, _ part: JSONValue, in nation: Nation
   )
     async throws(EncounterError) -> Bool
   {
@@ -50,7 +50,7 @@ extension EncounterStore {
       return true
     }
     guard let record = named.record, let patient = call.patient else { return false }
-    var reader: RecordReader<Store> = RecordReader(self) { timeout }
+    var reader: RecordReader = RecordReader(self)
     return try await reader.person(record, near: nation) == reader.person(patient, near: home)
   }
 }

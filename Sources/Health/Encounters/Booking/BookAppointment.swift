@@ -96,10 +96,10 @@ public struct BookAppointment: EncounterOperation {
 extension BookAppointment: StagedOperation {
   /// Warns if the call already has a booking. Only the slot's nation is searched, so that an outage elsewhere cannot
   /// delay the booking.
-  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? {
+  func advice(_ reader: CheckReader) async -> (any Advice)? {
     guard let home, let call = encounter ?? appointment.encounter else { return nil }
     let others = await reader.read(.otherBookings) {
-      try await $0.resources(R4.Appointment.self, of: call, in: home, $1)
+      try await $0.resources(R4.Appointment.self, of: call, in: home)
     }
     let about = (others.value ?? []).filter { $0.resource.status == .booked }.map { "\(R4.Appointment.type)/\($0.id)" }
     let text = "the call has another booking: cancel the other booking unless both are needed"

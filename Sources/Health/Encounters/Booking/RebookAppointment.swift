@@ -32,28 +32,27 @@ public struct RebookAppointment: EncounterOperation {
 }
 
 extension RebookAppointment: CrossingOperation {
-  func run<Store>(in store: EncounterStore<Store>, as request: Request) async throws(EncounterError)
+  func run(in store: StoreContext, as request: Request) async throws(EncounterError)
     -> Performed<Written>
   {
     let clock = Deadline(request.deadline)
     var located = self
-    located.appointment = try await store.locate(R4.Appointment.type, appointment, for: request, within: clock)
-    located.slot = try await store.locate(R4.Slot.type, slot, for: request, within: clock)
+    located.appointment = try await store.within(clock).locate(R4.Appointment.type, appointment, for: request)
+    located.slot = try await store.within(clock).locate(R4.Slot.type, slot, for: request)
     let old = located.appointment
     guard let nation = located.slot.home, nation != old.home else {
       return try await store.performUnreported(located, as: request.within(clock))
     }
-    let done = try await store.cross(
-      .booking(old, to: located.slot, reason: reason), R4.Appointment.self, old, as: request, within: clock)
+    let done = try await store.within(clock).cross(
+      .booking(old, to: located.slot, reason: reason), R4.Appointment.self, old, as: request)
     let performed = Performed(
       Written([done.made, done.ended]), nation: nation, revision: done.revision, isRepeat: done.isRepeat)
     return store.noting(performed.warning(done.warnings), request)
   }
 }
 
-extension EncounterStore {
-  /// The same as ``perform(_:as:)``.
-  public func rebook(_ rebooking: RebookAppointment, as request: Request) async throws(EncounterError)
+extension StoreContext {
+  package func rebook(_ rebooking: RebookAppointment, as request: Request) async throws(EncounterError)
     -> Performed<Written>
   {
     try await perform(rebooking, as: request)

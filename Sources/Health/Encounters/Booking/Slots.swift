@@ -87,34 +87,33 @@ public struct PublishSlots: EncounterOperation {
 }
 
 extension PublishSlots: StagedOperation {
-  func check<Store>(_ reader: CheckReader<Store>, _ request: Request) async throws(EncounterError) {
-    let other = await reader.read(.overlappingSlots) { try await overlappingSlot(in: $0, request, $1) }
+  func check(_ reader: CheckReader, _ request: Request) async throws(EncounterError) {
+    let other = await reader.read(.overlappingSlots) { try await overlappingSlot(in: $0, request) }
     if let slot = try other.get() { throw Self.overlap(slot) }
   }
 
-  private func overlappingSlot<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline)
+  private func overlappingSlot(in store: StoreContext, _ request: Request)
     async throws -> ResourceID?
   {
     guard case .existing(let given) = schedule, let id = ResourceID(given.text, at: nation),
       let first = times.map(\.start).min(), let last = times.map(\.end).max(), first < last,
-      let plan = try await store.bodies(R4.Schedule.type, [id], near: nation, clock)[id],
+      let plan = try await store.bodies(R4.Schedule.type, [id], near: nation)[id],
       let service = keyPart(R4.Schedule(json: plan)?.dosService)
     else { return nil }
     // Slots are indexed by start time, so search from a day earlier. This assumes that no slot lasts longer than a day.
     let near = try await store.slots(
-      ofService: service, at: nation, from: first.adding(seconds: -86_400), before: last, status: nil, limit: .max,
-      timeout: clock.rest)
+      ofService: service, at: nation, from: first.adding(seconds: -86_400), before: last, status: nil, limit: .max)
     let overlapping = near.filter { slot in
       let end: Instant = slot.end ?? slot.start
       return times.contains { $0.start < end && slot.start < $0.end }
     }
-    let slots = try await store.bodies(R4.Slot.type, overlapping.map(\.slot), near: nation, clock)
+    let slots = try await store.bodies(R4.Slot.type, overlapping.map(\.slot), near: nation)
     let other = overlapping.map(\.slot).first { other in
       slots[other].flatMap { R4.Slot(json: $0) }.map { $0.schedule == id && $0.isOffered } ?? false
     }
     guard let other else { return nil }
     // A retry overlaps the slots that its first attempt created, so only a request without a record is refused.
-    return try await store.store(of: nation).get(Keys.request(request.id), options: clock.reading).value == nil
+    return try await store.store(of: nation).get(Keys.request(request.id), options: store.clock.reading).value == nil
       ? other : nil
   }
 }
@@ -175,14 +174,13 @@ public struct SlotFound: Hashable, Sendable {
   public var status: SlotStatus
 }
 
-extension EncounterStore {
-  /// Slots of a healthcare service that begin in `from` up to, not including, `before`, in order.
-  public func slots(
+extension StoreContext {
+  package func slots(
     ofService dosService: String, at nation: Nation, from: Instant, before: Instant, status: SlotStatus? = .free,
-    limit: Int = .max, timeout: Interval = .seconds(5)
+    limit: Int = .max
   ) async throws(EncounterError) -> [SlotFound] {
     guard let dosService = keyPart(dosService) else { throw .invalid("service", "expected a Directory of Services id") }
-    let slots = try await list(SlotFound.self, Keys.slots(dosService, from: from, before: before), of: nation, timeout)
+    let slots = try await list(SlotFound.self, Keys.slots(dosService, from: from, before: before), of: nation)
     return Array(slots.lazy.map(\.item).filter { status == nil || $0.status == status }.prefix(max(limit, 0)))
   }
 }

@@ -5,21 +5,19 @@ import QuartetClient
 /// An operation that may reach over a border. Within a nation it is one transaction; between nations it is a
 /// ``BorderCrossing``, whose steps may be sent again like any other request, by this process or another.
 protocol CrossingOperation<Result>: EncounterOperation {
-  func run<Store>(in store: EncounterStore<Store>, as request: Request) async throws(EncounterError) -> Performed<Result>
+  func run(in store: StoreContext, as request: Request) async throws(EncounterError) -> Performed<Result>
 }
 
-extension EncounterStore {
+extension StoreContext {
   func noting<Result>(_ performed: Performed<Result>, _ request: Request) -> Performed<Result> {
     var request = request
     if case .time(let time)? = times.now(of: performed.nation) { request.clusterTime = time }
     return performed.noting(request)
   }
 
-  func locate(
-    _ type: String, _ id: ResourceID, for request: Request, within clock: Deadline
-  ) async throws(EncounterError) -> ResourceID {
+  func locate(_ type: String, _ id: ResourceID, for request: Request) async throws(EncounterError) -> ResourceID {
     do throws(EncounterError) {
-      return try await locate(type, id, timeout: clock.rest)
+      return try await locate(type, id)
     } catch {
       throw error.told(of: request)
     }
@@ -27,32 +25,28 @@ extension EncounterStore {
 
   /// Carries a request over a border out. Where another request has left the same resource half way, that one is settled first.
   func cross<Subject: BorderSubject>(
-    _ plan: BorderPlan, _ type: Subject.Type, _ origin: ResourceID, as request: Request, within clock: Deadline
+    _ plan: BorderPlan, _ type: Subject.Type, _ origin: ResourceID, as request: Request
   ) async throws(EncounterError) -> BorderCrossing.Decided {
     do throws(EncounterError) {
-      return try await carry(BorderCrossing(plan, as: request), within: clock)
+      return try await carry(BorderCrossing(plan, as: request))
     } catch {
-      guard error.code == .conflict, let left = try? await unfinished(type, origin, timeout: clock.rest),
+      guard error.code == .conflict, let left = await unlessFailed({ try await unfinished(type, origin) }),
         left.intent.request != request.id
       else { throw error }
-      guard let now = await now(orElse: request.at, of: left.id.home, within: clock), left.isDue(at: now) else {
+      guard let now = await now(orElse: request.at, of: left.id.home), left.isDue(at: now) else {
         throw error
       }
-      _ = try await settle(left, by: request.agent, at: now, timeout: clock.rest)
-      return try await carry(BorderCrossing(plan, as: request), within: clock)
+      _ = try await settle(left, by: request.agent, at: now)
+      return try await carry(BorderCrossing(plan, as: request))
     }
   }
 
-  func carry(
-    _ crossing: BorderCrossing, within clock: Deadline
-  ) async throws(EncounterError) -> BorderCrossing.Decided {
+  func carry(_ crossing: BorderCrossing) async throws(EncounterError) -> BorderCrossing.Decided {
     let isAway = await isAway(crossing.destination, before: clock.rest)
-    return try await carry(crossing, isDestinationAway: isAway, within: clock)
+    return try await carry(crossing, isDestinationAway: isAway)
   }
 
-  func carry(
-    _ crossing: BorderCrossing, isDestinationAway: Bool, within clock: Deadline
-  ) async throws(EncounterError) -> BorderCrossing.Decided {
+  func carry(_ crossing: BorderCrossing, isDestinationAway: Bool) async throws(EncounterError) -> BorderCrossing.Decided {
     var crossing = crossing
     while true {
       switch crossing.demand {

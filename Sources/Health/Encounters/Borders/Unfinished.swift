@@ -22,59 +22,31 @@ public enum Settlement: Hashable, Sendable {
   case takenBack
 }
 
-extension EncounterStore {
-  /// Completes a cross-nation request that another process left unfinished, or rolls it back if a change since then
-  /// prevents that. The original caller can safely retry the request before or after this.
-  ///
-  /// - Parameters:
-  ///   - agent: the user to record in the audit trail.
-  ///   - at: the caller's clock time. It is used only if the nodes are too old a version to report the cluster time.
-  /// - Throws: `unavailable` or `deadline` if either nation does not answer. The request then stays unfinished.
+extension StoreContext {
   @discardableResult
-  public func settle(
-    _ left: Unfinished, by agent: Agent, at: Instant, timeout: Interval = .seconds(5)
-  ) async throws(EncounterError) -> Settlement {
-    try await settle(left, from: .marked, by: agent, at: at, within: Deadline(timeout))
+  package func settle(_ left: Unfinished, by agent: Agent, at: Instant) async throws(EncounterError) -> Settlement {
+    try await settle(left, from: .marked, by: agent, at: at)
   }
 
-  /// Completes or rolls back the overdue handovers in a list of tasks. An outgoing handover is rolled back if the other
-  /// nation does not answer within a third of the remaining time, so that a local dispatcher can claim the task.
-  /// - Returns: true if any handover was overdue, in which case the list may be out of date.
-  public func settleHandOvers(
-    in list: [QueueItem], by agent: Agent, at: Instant, timeout: Interval = .seconds(5)
-  ) async -> Bool {
-    let clock = Deadline(timeout)
+  package func settleHandOvers(in list: [QueueItem], by agent: Agent, at: Instant) async -> Bool {
     var wasDue = false
     guard list.contains(where: \.isBeingHandedOver) else { return false }
-    guard let at = await now(orElse: at, of: list.first?.task.home, within: clock) else { return false }
+    guard let at = await now(orElse: at, of: list.first?.task.home) else { return false }
     for item in list where item.isBeingHandedOver {
-      guard let left = try? await unfinished(R4.Task.self, item.task, timeout: clock.rest), left.isDue(at: at) else {
-        continue
-      }
+      guard let left = await handOver(of: item.task), left.isDue(at: at) else { continue }
       wasDue = true
-      let isSettled = (try? await settle(left, by: agent, at: at, timeout: clock.rest / 3)) != nil
-      if !isSettled, left.intent.origin == item.task {
-        _ = try? await settle(left, from: .takingBack, by: agent, at: at, within: Deadline(clock.rest / 3))
+      if await !settles(left, from: .marked, by: agent, at: at), left.intent.origin == item.task {
+        _ = await settles(left, from: .takingBack, by: agent, at: at)
       }
     }
     return wasDue
   }
 
-  /// Resolves an unfinished handover of `task` to or from another nation, so that the task can be claimed.
-  /// ``ClaimTask`` does this by itself.
-  ///
-  /// The handover is rolled back if `task` is the original, and completed if it is the replacement. This can take up to
-  /// a third of the timeout. Failures are ignored, because the claim itself reports whether the task is available.
-  public func settleHandOver(
-    of task: ResourceID, by agent: Agent, at: Instant, timeout: Interval = .seconds(5)
-  ) async {
-    _ = await settleHandOver(of: task, by: agent, at: at, within: Deadline(timeout))
-  }
-
   /// - Returns: true if the task had a handover, and that was settled.
-  func settleHandOver(of task: ResourceID, by agent: Agent, at: Instant, within clock: Deadline) async -> Bool {
-    guard let left = try? await unfinished(R4.Task.self, task, timeout: clock.rest),
-      let at = await now(orElse: at, of: left.id.home, within: clock)
+  @discardableResult
+  package func settleHandOver(of task: ResourceID, by agent: Agent, at: Instant) async -> Bool {
+    guard let left = await handOver(of: task),
+      let at = await now(orElse: at, of: left.id.home)
     else { return false }
     if !left.isDue(at: at) {
       // The handover is not yet overdue. Roll it back early only if the destination is known to be partitioned, so that
@@ -83,19 +55,32 @@ extension EncounterStore {
       guard left.intent.origin == task, await isAway(left.intent.nation, before: patience) else { return false }
     }
     let beginning: BorderCrossing.Beginning = left.intent.origin == task ? .takingBack : .marked
-    return (try? await settle(left, from: beginning, by: agent, at: at, within: Deadline(clock.rest / 3))) != nil
+    return await settles(left, from: beginning, by: agent, at: at)
+  }
+
+  // Settling is no part of the caller's answer. If it fails, the task stays marked as being handed over.
+
+  private func handOver(of task: ResourceID) async -> Unfinished? {
+    await logging(to: nil).unlessFailed { try await unfinished(R4.Task.self, task) }
+  }
+
+  private func settles(_ left: Unfinished, from beginning: BorderCrossing.Beginning, by agent: Agent, at: Instant) async
+    -> Bool
+  {
+    let store = within(clock.rest / 3).logging(to: nil)
+    return await store.unlessFailed { try await store.settle(left, from: beginning, by: agent, at: at) } != nil
   }
 
   /// Returns the unfinished cross-nation request stored in a resource, or nil if there is none.
-  func unfinished<Subject: BorderSubject>(
-    _ type: Subject.Type, _ id: ResourceID, timeout: Interval
-  ) async throws(EncounterError) -> Unfinished? {
-    let found = try await read(type, id, includingHidden: true, timeout: timeout)
+  func unfinished<Subject: BorderSubject>(_ type: Subject.Type, _ id: ResourceID) async throws(EncounterError)
+    -> Unfinished?
+  {
+    let found = try await read(type, id, includingHidden: true)
     return found.resource.intent.map { Unfinished(type: Subject.type, id: found.id, intent: $0) }
   }
 
   private func settle(
-    _ left: Unfinished, from beginning: BorderCrossing.Beginning, by agent: Agent, at: Instant, within clock: Deadline
+    _ left: Unfinished, from beginning: BorderCrossing.Beginning, by agent: Agent, at: Instant
   ) async throws(EncounterError) -> Settlement {
     guard let plan = BorderPlan(left.type, left.intent) else {
       throw .damaged("the stored plan of a cross-nation request cannot be read", ["\(left.type)/\(left.id)"])
@@ -106,7 +91,7 @@ extension EncounterStore {
     let request = Request(
       left.intent.request, by: agent, at: at, correlation: left.intent.request, deadline: clock.rest)
     do throws(EncounterError) {
-      _ = try await carry(BorderCrossing(plan, as: request, from: beginning), within: clock)
+      _ = try await carry(BorderCrossing(plan, as: request, from: beginning))
       return .completed
     } catch {
       guard error.isFinal else { throw error }

@@ -112,13 +112,13 @@ extension DecisionView {
 }
 
 extension RequestCallback: StagedOperation {
-  func prepared<Store>(_ reader: CheckReader<Store>) async -> RequestCallback {
+  func prepared(_ reader: CheckReader) async -> RequestCallback {
     var prepared = self
     prepared.earlierTasks = await reader.earlierTasks(of: encounter)
     return prepared
   }
 
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Arranged>) async {
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<Arranged>) async {
     guard !performed.result.wasMerged, let made = performed.result.task else { return }
     await reader.warnOfFirstTask(made, of: provider, &performed)
   }
@@ -237,7 +237,7 @@ public struct MoveCallback: EncounterOperation {
 }
 
 extension MoveCallback: StagedOperation {
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<VersionedID>)
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<VersionedID>)
     async
   {
     await reader.warnOfFirstTask(performed.result.id, of: provider, &performed)

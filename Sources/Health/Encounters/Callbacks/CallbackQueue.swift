@@ -73,13 +73,9 @@ extension QueueItem {
   }
 }
 
-extension EncounterStore {
-  /// Returns a service's waiting callbacks: most urgent first, then soonest due. A requeued callback whose next attempt
-  /// is due is ordered by its original deadline.
-  public func callbackQueue(
-    of provider: Service, limit: Int = .max, timeout: Interval = .seconds(5)
-  ) async throws(EncounterError) -> [QueueItem] {
-    let (items, time) = try await callbacksInKeyOrder(of: provider, atLeast: limit, timeout: timeout)
+extension StoreContext {
+  package func callbackQueue(of provider: Service, limit: Int = .max) async throws(EncounterError) -> [QueueItem] {
+    let (items, time) = try await callbacksInKeyOrder(of: provider, atLeast: limit)
     return Array(items.withRetriesInPlace(at: time).prefix(limit))
   }
 
@@ -88,10 +84,10 @@ extension EncounterStore {
   /// The result can be longer than `limit`: reading continues until it has every callback with the same priority as
   /// item number `limit`. The extra items are needed because `withRetriesInPlace` can then move a retried callback
   /// ahead of others of its priority, and so into the first `limit` items.
-  package func callbacksInKeyOrder(of provider: Service, atLeast limit: Int, timeout: Interval)
+  package func callbacksInKeyOrder(of provider: Service, atLeast limit: Int)
     async throws(EncounterError) -> (items: [QueueItem], time: Instant)
   {
-    let reader: ListReader = listReader(of: provider.nation, Deadline(timeout))
+    let reader: ListReader = listReader(of: provider.nation)
     var items: [ListEntry<QueueItem>] = []
     let time: Instant? = try await reading { () async throws(QuartetError) in
       try await reader.scan(Keys.callbacks(provider.nation, provider.code)) { (rows) async throws(QuartetError) in
@@ -99,6 +95,6 @@ extension EncounterStore {
         return items.prefix(limit).last?.item.rank == items.last?.item.rank
       }
     }
-    return (items.map(\.queued), time ?? clock())
+    return (items.map(\.queued), time ?? localTime())
   }
 }

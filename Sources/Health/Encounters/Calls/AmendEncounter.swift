@@ -112,7 +112,7 @@ extension AmendEncounter: StagedOperation {
     minimal(request, if: error.code == .unauthorised)
   }
 
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Arranged>) async {
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<Arranged>) async {
     await reader.updateTasks(of: &performed, priority: nil, request)
   }
 }

@@ -19,15 +19,14 @@ package struct CallOverview: Sendable {
   static let versionsMax: Int = 100
 }
 
-extension EncounterStore {
-  package func overview(of encounter: ResourceID, task: ResourceID?, timeout: Interval) async -> CallOverview {
-    let clock = Deadline(timeout)
-    async let ofCall = try? records(thatWrote: R4.Encounter.type, encounter, clock)
+extension StoreContext {
+  package func overview(of encounter: ResourceID, task: ResourceID?) async -> CallOverview {
+    async let ofCall = try? records(thatWrote: R4.Encounter.type, encounter)
     async let ofTask: [RequestRecord]? = {
       guard let task else { return [] }
-      return try? await self.records(thatWrote: R4.Task.type, task, clock)
+      return await unlessFailed { try await self.records(thatWrote: R4.Task.type, task) }
     }()
-    let parts = await callParts(of: encounter, clock)
+    let parts = await callParts(of: encounter)
     var overview = CallOverview(parts: parts.read, unreadTypes: Set(parts.unread.map(\.type)), silent: parts.silent)
     guard let own = await ofCall, let others = await ofTask else { return overview }
     if let opening = own.first, opening.operation != StoreResources.name {
@@ -43,13 +42,13 @@ extension EncounterStore {
     return overview
   }
 
-  func records(thatWrote type: String, _ id: ResourceID, _ clock: Deadline) async throws(EncounterError)
+  func records(thatWrote type: String, _ id: ResourceID) async throws(EncounterError)
     -> [RequestRecord]
   {
     guard let home = id.home else { return [] }
-    let requests = try await history(type, id, timeout: clock.rest).prefix(CallOverview.versionsMax).reversed().map(
+    let requests = try await history(type, id).prefix(CallOverview.versionsMax).reversed().map(
       \.request)
-    let rows = try await RecordReader(self) { clock.rest }.rows(requests.map(Keys.request), of: home)
+    let rows = try await RecordReader(self).rows(requests.map(Keys.request), of: home)
     return zip(requests, rows).compactMap { RequestRecord($1?.value?.bytes ?? [], request: $0, home: home) }
   }
 }

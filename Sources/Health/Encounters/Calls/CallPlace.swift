@@ -26,22 +26,25 @@ extension CheckReader {
   /// the requests of tasks that have ended.
   func requests(of encounter: ResourceID) async -> [JSONValue] {
     guard let home = encounter.home else { return [] }
-    let found = await read(.address) { try await $0.resources(R4.ServiceRequest.self, of: encounter, in: home, $1) }
+    let found = await read(.address) { try await $0.resources(R4.ServiceRequest.self, of: encounter, in: home) }
     return found.value?.map(\.resource.json) ?? []
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Returns each call's address as one line, which is empty if it has none. It leaves out a call if the read fails.
-  package func addresses(of calls: [ResourceID: R4.Encounter], in home: Nation, timeout: Interval) async -> [ResourceID:
+  package func addresses(of calls: [ResourceID: R4.Encounter], in home: Nation) async -> [ResourceID:
     String]
   {
-    let clock = Deadline(timeout)
     let places: [ResourceID: [ResourceID]] = await Set(calls.keys).results { id in
-      guard let requests = try? await resources(R4.ServiceRequest.self, of: id, in: home, clock) else { return nil }
+      guard let requests = await unlessFailed({ try await resources(R4.ServiceRequest.self, of: id, in: home) }) else {
+        return nil
+      }
       return [calls[id]?.latestPlace(among: requests.map(\.resource.json))].compactMap(\.self)
     }
-    let found = try? await bodies(R4.Location.type, places.values.flatMap(\.self), near: home, Deadline(timeout))
+    let found = await unlessFailed {
+      try await within(timeout).bodies(R4.Location.type, places.values.flatMap(\.self), near: home)
+    }
     return places.compactMapValues { $0.isEmpty ? "" : found?[$0[0]].map { $0.placeText ?? "" } }
   }
 }

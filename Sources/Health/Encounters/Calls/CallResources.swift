@@ -35,30 +35,32 @@ extension JSONValue {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Reads the resources that belong to a call, from all reachable nations.
   /// - Parameter types: the resource types to read, or nil for all.
-  func callParts(of encounter: ResourceID, types: [String]? = nil, _ clock: Deadline) async -> CallResources {
+  func callParts(of encounter: ResourceID, types: [String]? = nil) async -> CallResources {
     let options = ReadOptions(timeout: clock.rest / 4)
-    let answers = try? await everywhereInReach { (store) async throws(QuartetError) -> [Key] in
-      // Imported ids are not unique across nations. Skip another nation that has its own encounter with this id,
-      // because the resources there belong to that encounter.
-      if !encounter.isMadeHere, store.nation != encounter.home,
-        try await store.get(Keys.head(R4.Encounter.type, encounter), options: options).value != nil
-      {
-        return []
+    let answers = await unlessFailed {
+      try await everywhereInReach { (store) async throws(QuartetError) -> [Key] in
+        // Imported ids are not unique across nations. Skip another nation that has its own encounter with this id,
+        // because the resources there belong to that encounter.
+        if !encounter.isMadeHere, store.nation != encounter.home,
+          try await store.get(Keys.head(R4.Encounter.type, encounter), options: options).value != nil
+        {
+          return []
+        }
+        var keys: [Key] = []
+        var pages = store.pages(RangeQuery(range: Keys.ofEncounter(encounter)), options: options).makeAsyncIterator()
+        while let page = try await pages.next() { keys += page.value.items.map(\.key) }
+        return keys
       }
-      var keys: [Key] = []
-      var pages = store.pages(RangeQuery(range: Keys.ofEncounter(encounter)), options: options).makeAsyncIterator()
-      while let page = try await pages.next() { keys += page.value.items.map(\.key) }
-      return keys
     }
     var parts = CallResources(silent: answers?.silent.map(\.nation) ?? Nation.allCases)
     for (nation, keys) in answers?.heard ?? [] {
       let names = keys.compactMap { $0.resource(at: nation) }.filter { types?.contains($0.type) ?? true }
       // Read each type separately, because the caller may have permission for only some of them.
       for (type, names) in Dictionary(grouping: names, by: \.type).sorted(by: { $0.key < $1.key }) {
-        let found = try? await bodies(type, names.map(\.id), near: nation, clock)
+        let found = await unlessFailed { try await bodies(type, names.map(\.id), near: nation) }
         for name in names {
           if let json = found?[name.id], json.resourceType == type {
             parts.read.append(StoredJSON(type: type, id: name.id, nation: nation, json: json))
@@ -74,7 +76,7 @@ extension EncounterStore {
 
 extension CheckReader {
   func callParts(of encounter: ResourceID, types: [String]? = nil, for check: Check) async -> CallResources {
-    await read(check) { await $0.callParts(of: encounter, types: types, $1) }.value
+    await read(check) { await $0.callParts(of: encounter, types: types) }.value
       ?? CallResources(silent: Nation.allCases)
   }
 

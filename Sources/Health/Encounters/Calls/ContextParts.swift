@@ -1,4 +1,4 @@
-package import QuartetBase
+import QuartetBase
 import QuartetClient
 import QuartetJSON
 import QuartetModel
@@ -51,14 +51,14 @@ extension RecordReader {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Returns the resources of the call's patient whose `context` is the call, and the types that may have more but
   /// that the caller may not read. Those cause no error, because they may all belong to the patient's other calls.
-  func contextResources(of call: StoredJSON, without types: [String] = [], _ clock: Deadline)
+  func contextResources(of call: StoredJSON, without types: [String] = [])
     async throws(EncounterError) -> (resources: [StoredJSON], withheld: [String])
   {
     guard !JSONValue.typesWithContext.allSatisfy(types.contains) else { return ([], []) }
-    var reader: RecordReader<Store> = RecordReader(self) { clock.rest }
+    var reader: RecordReader = RecordReader(self)
     let names: [ResourceName]
     do {
       let ranges: [Nation: [KeyRange]] = try await reader.contextRanges(of: [call])
@@ -83,35 +83,34 @@ extension EncounterStore {
   }
 
   /// Returns references to the resources whose `context` is the call, but which name a patient that it had earlier.
-  package func contextParts(ofEarlierPatientsOf call: ResourceID, timeout: Interval) async throws(EncounterError)
+  package func contextParts(ofEarlierPatientsOf call: ResourceID) async throws(EncounterError)
     -> [String]
   {
-    let clock = Deadline(timeout)
-    guard let current = try await current(R4.Encounter.type, call, timeout: clock.rest) else { return [] }
+    guard let current = try await current(R4.Encounter.type, call) else { return [] }
     let numbers: [UInt64] = Array((1..<current.name.version).prefix(CallOverview.versionsMax))
-    let earlier: [StoredVersion] = try await versions(numbers, upTo: current, timeout: clock.rest)
+    let earlier: [StoredVersion] = try await versions(numbers, upTo: current)
     var parts: [String] = []
     for patient in Set(earlier.compactMap { R4.Encounter(json: $0.json)?.patient }).sorted()
     where patient != R4.Encounter(json: current.json)?.patient {
-      parts += try await contextParts(of: call, filedUnder: patient, clock)
+      parts += try await contextParts(of: call, filedUnder: patient)
     }
     return parts
   }
 
   /// Returns references to the patient's resources whose `context` is the encounter. Resources that cannot be read are
   /// included, since their context is unknown.
-  func contextParts(of encounter: ResourceID, filedUnder patient: ResourceID, _ clock: Deadline)
+  func contextParts(of encounter: ResourceID, filedUnder patient: ResourceID)
     async throws(EncounterError) -> [String]
   {
     var parts: [String] = []
     for nation in Set([encounter.home, patient.home].compactMap(\.self)) {
       for type in JSONValue.typesWithContext {
         var ids: [ResourceID] = []
-        try await scan(KeyRange(prefix: Key("\(Keys.filing(patient))\(type)/")), of: nation, clock.rest) { row in
+        try await scan(KeyRange(prefix: Key("\(Keys.filing(patient))\(type)/")), of: nation) { row in
           if let name = row.key.resource(at: nation) { ids.append(name.id) }
         }
         guard !ids.isEmpty else { continue }
-        let found: [ResourceID: JSONValue] = (try? await bodies(type, ids, near: nation, clock)) ?? [:]
+        let found: [ResourceID: JSONValue] = await unlessFailed { try await bodies(type, ids, near: nation) } ?? [:]
         for id in ids {
           if let json = found[id], json.isEnteredInError || !json.contextEncounters.contains(encounter) { continue }
           parts.append("\(type)/\(id)")
@@ -126,10 +125,10 @@ extension CheckReader {
   /// Returns a warning that lists the documents and medication records which are left unmarked when their encounter is
   /// entered in error.
   func warnings(ofUnmarkedContextPartsOf encounter: ResourceID) async -> [EncounterWarning] {
-    let found: CheckResult<[String]> = await read(.partsOfCall) { store, clock in
-      let call = try await store.read(R4.Encounter.self, encounter, includingHidden: true, timeout: clock.rest)
+    let found: CheckResult<[String]> = await read(.partsOfCall) { store in
+      let call = try await store.read(R4.Encounter.self, encounter, includingHidden: true)
       guard let patient = call.resource.patient else { return [] }
-      return try await store.contextParts(of: encounter, filedUnder: patient, clock)
+      return try await store.contextParts(of: encounter, filedUnder: patient)
     }
     guard let parts = found.value else {
       return [EncounterWarning(.notMarked, "the call's documents could not be looked up: repeat the request")]

@@ -197,7 +197,7 @@ extension MergeDuplicateCall: StagedOperation {
     minimal(request, if: error.code == .unauthorised)
   }
 
-  func prepared<Store>(_ reader: CheckReader<Store>) async -> MergeDuplicateCall {
+  func prepared(_ reader: CheckReader) async -> MergeDuplicateCall {
     var join: MergeDuplicateCall = self
     async let reading = reader.callParts(of: duplicate, types: [R4.Task.type], for: .duplicateTasks)
     async let otherDetails = details(of: kept, reader)
@@ -206,7 +206,7 @@ extension MergeDuplicateCall: StagedOperation {
     join.mayCopyDetails = join.own?.patient == join.other?.patient
     if !join.mayCopyDetails {
       let subject = Access.Subject.encounter(duplicate, near: .england)
-      async let restrictions = reader.read(.duplicateDetails) { await $0.restrictions(of: [subject], timeout: $1.rest) }
+      async let restrictions = reader.read(.duplicateDetails) { await $0.restrictions(of: [subject]) }
       join.patientWarning = await join.otherPatientWarning(reader)
       join.mayCopyDetails = await restrictions.value?[subject] == .unrestricted
     }
@@ -218,13 +218,13 @@ extension MergeDuplicateCall: StagedOperation {
     return join
   }
 
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Written>) async {
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<Written>) async {
     await reader.updateTasks(of: &performed, priority: nil, request)
   }
 
   /// Returns a warning that the duplicate has a different Patient record. Returns nil if that record is anonymous and
   /// has no allergies, because the kept call then loses nothing.
-  private func otherPatientWarning<Store>(_ reader: CheckReader<Store>) async -> EncounterWarning? {
+  private func otherPatientWarning(_ reader: CheckReader) async -> EncounterWarning? {
     guard let own, let patient = own.patientID else { return nil }
     let summary: SafetySummary = await reader.safetySummary(about: .call(duplicate), adding: [], for: .duplicatePatient)
     guard own.identity?.isKnown == true || !summary.activeAllergies.isEmpty || !summary.warnings.isEmpty else {
@@ -238,20 +238,20 @@ extension MergeDuplicateCall: StagedOperation {
       .notMoved, text, about: ["\(R4.Patient.type)/\(patient)"] + allergies.prefix(SafetySummary.namedMax))
   }
 
-  private func details<Store>(of id: ResourceID, _ reader: CheckReader<Store>) async -> ComparedCallDetails? {
-    await reader.read(.duplicateDetails) { try await details(of: id, in: $0, $1) }.value ?? nil
+  private func details(of id: ResourceID, _ reader: CheckReader) async -> ComparedCallDetails? {
+    await reader.read(.duplicateDetails) { try await details(of: id, in: $0) }.value ?? nil
   }
 
-  private func details<Store>(of id: ResourceID, in store: EncounterStore<Store>, _ clock: Deadline) async throws
+  private func details(of id: ResourceID, in store: StoreContext) async throws
     -> ComparedCallDetails?
   {
-    var reader = RecordReader(store) { clock.rest / 2 }
+    var reader = RecordReader(store.within(store.timeout / 2))
     reader.takesLastKnown = true
     guard let stored = try await reader.find(R4.Encounter.type, id, near: duplicate.home),
       let call = R4.Encounter(json: stored.json)
     else { return nil }
     var details = ComparedCallDetails(call: call)
-    let requests = try await store.resources(R4.ServiceRequest.self, of: stored.id, in: stored.nation, clock)
+    let requests = try await store.resources(R4.ServiceRequest.self, of: stored.id, in: stored.nation)
     if let latest = call.latestPlace(among: requests.map(\.resource.json)) {
       details.place = try await reader.find(R4.Location.type, latest, near: stored.nation)?.json.placeText
     }
@@ -298,7 +298,7 @@ extension DecisionView {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Merges a duplicate into the kept call in a separate transaction. The request id is derived from that of the
   /// cancellation, which makes the merge idempotent.
   func join(_ duplicate: ResourceID, into kept: ResourceID, after cancelling: Request) async -> [EncounterWarning] {
@@ -306,7 +306,7 @@ extension EncounterStore {
     var step: Request = cancelling.step(MergeDuplicateCall.stepLabel)
     step.isNew = false
     do {
-      let kept: ResourceID = try await locate(R4.Encounter.type, kept, near: duplicate.home, timeout: clock.rest)
+      let kept: ResourceID = try await within(clock).locate(R4.Encounter.type, kept, near: duplicate.home)
       return try await perform(MergeDuplicateCall(duplicate, into: kept), as: step.within(clock)).warnings
     } catch {
       if error.code == .requestReused { return [] }

@@ -60,26 +60,19 @@ extension EncounterFound: ListItem {
   }
 }
 
-extension EncounterStore {
-  /// The encounters that a service has open, oldest first. Those without a start come last.
-  ///
-  /// The list includes encounters transferred from other nations, which remain stored there. Those come from stale
-  /// reads, which are up to a second old, or older if that keyspace has no quorum. Only the service's own nation must
-  /// answer.
-  public func openEncounters(
-    at service: Service, limit: Int = .max, timeout: Interval = .seconds(5)
-  ) async throws(EncounterError) -> [EncounterFound] {
-    try await openEncountersAndSilence(at: service, limit: limit, timeout: timeout).calls
+extension StoreContext {
+  package func openEncounters(at service: Service, limit: Int = .max) async throws(EncounterError) -> [EncounterFound] {
+    try await openEncountersAndSilence(at: service, limit: limit).calls
   }
 
   /// The same, with the other nations whose calls are missing or more than a second old.
-  func openEncountersAndSilence(at service: Service, limit: Int, timeout: Interval) async throws(EncounterError)
+  func openEncountersAndSilence(at service: Service, limit: Int) async throws(EncounterError)
     -> (calls: [EncounterFound], silent: [Nation])
   {
     let range = Keys.openEncounters(service.code)
     let others = Nation.allCases.filter { $0 != service.nation }
-    async let reading = Set(others).results { await staleItems(range, of: $0, limit: limit, timeout: timeout) }
-    let own = try await list(EncounterFound.self, range, of: service.nation, timeout, limit: limit)
+    async let reading = Set(others).results { await staleItems(range, of: $0, limit: limit) }
+    let own = try await list(EncounterFound.self, range, of: service.nation, limit: limit)
     let transferred = await reading
     let all = (own + others.flatMap { transferred[$0]?.items ?? [] }).sorted {
       ($0.row.place, $0.row.id) < ($1.row.place, $1.row.id)
@@ -88,15 +81,14 @@ extension EncounterStore {
   }
 
   /// Lists a nation's encounters with a stale read from any node. Returns nil if no node answers.
-  private func staleItems(
-    _ range: KeyRange, of nation: Nation, limit: Int, timeout: Interval
-  ) async -> (items: [ListEntry<EncounterFound>], isCurrent: Bool)? {
-    let clock = Deadline(timeout)
+  private func staleItems(_ range: KeyRange, of nation: Nation, limit: Int) async -> (
+    items: [ListEntry<EncounterFound>], isCurrent: Bool
+  )? {
     for isCurrent in [true, false] {
       let age: Interval = isCurrent ? .seconds(1) : AbsenceWatch.staleAgeMax
-      let reader = listReader(
-        of: nation, through: LastKnownKeyspace(store(of: nation), maxAge: age), Deadline(min(clock.rest, .seconds(1))))
-      if let items = try? await reader.list(EncounterFound.self, range, limit: limit) { return (items, isCurrent) }
+      let reader = readingStale([nation], maxAge: age).within(min(clock.rest, .seconds(1))).listReader(of: nation)
+      let found = await outcome { try await reader.list(EncounterFound.self, range, limit: limit) }
+      if case .success(let items) = found { return (items, isCurrent) }
     }
     return nil
   }

@@ -56,7 +56,7 @@ public struct CloseEncounter: EncounterOperation {
 }
 
 extension CloseEncounter: StagedOperation {
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Arranged>) async {
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<Arranged>) async {
     await reader.confirmMissingHelp(&performed, request)
     performed.warnings += await reader.warningsOfLostBookings(ofEnded: encounter, in: performed.nation)
   }
@@ -172,13 +172,13 @@ public struct CancelEncounter: EncounterOperation {
 }
 
 extension CancelEncounter: StagedOperation {
-  func prepared<Store>(_ reader: CheckReader<Store>) async -> CancelEncounter {
+  func prepared(_ reader: CheckReader) async -> CancelEncounter {
     guard let duplicateOf else { return self }
     var prepared: CancelEncounter = self
     prepared.join = await MergeDuplicateCall(encounter, into: duplicateOf).prepared(reader)
     if let call = prepared.join?.duplicateAsRead, call.status == .cancelled, call.duplicateOf == duplicateOf {
       let records = await reader.read(.duplicateDetails) {
-        try await $0.records(thatWrote: R4.Encounter.type, encounter, $1)
+        try await $0.records(thatWrote: R4.Encounter.type, encounter)
       }
       prepared.resumed = records.value?.last(where: \.defersDuplicateMerge)?.request
     }
@@ -196,7 +196,7 @@ extension CancelEncounter: StagedOperation {
     return (plain, request)
   }
 
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<VersionedID>)
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<VersionedID>)
     async
   {
     let isUnfinished: Bool = performed.takeCallToFinish() != nil

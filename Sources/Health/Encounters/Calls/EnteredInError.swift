@@ -42,7 +42,7 @@ extension MarkEnteredInError: StagedOperation {
     minimal(request, if: error.code == .unauthorised)
   }
 
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<VersionedID>)
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<VersionedID>)
     async
   {
     performed.warnings += await reader.write { await $0.withdrawParts(of: encounter, as: request.within(reader.clock)) }
@@ -108,22 +108,22 @@ extension JSONValue {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Cancels the orders of an encounter that was entered in error, and marks what was recorded in it.
   ///
   /// - Returns: warnings about the resources that could not be cancelled or marked.
   func withdrawParts(of encounter: ResourceID, as request: Request) async -> [EncounterWarning] {
     guard let home = encounter.home else { return [] }
-    let damage = CorruptRowLog()
-    let reader = CheckReader(reportingDamage { damage.note($0) }, home: home, Deadline(request.deadline))
+    let (store, gaps) = observed()
+    let reader = CheckReader(store, home: home, Deadline(request.deadline))
     let withdrawal = EnteredInErrorCleanup(reader: reader, encounter: encounter, request: request)
     var warnings: [EncounterWarning] = []
     // Search all nations: a booking is stored in its slot's nation, and a clinical finding may be stored in any.
     for nation in [home] + Nation.allCases.filter({ $0 != home }) { warnings += await withdrawal.run(in: nation) }
     warnings += await reader.warnings(ofUnmarkedContextPartsOf: encounter)
     warnings += await withdrawal.warningsOfRelatedEncounters(in: home)
-    for row in damage.rows {
-      let isOrder = row.key.parts.contains { EnteredInErrorCleanup<Store>.orderTypes.contains($0) }
+    for row in gaps.damaged {
+      let isOrder = row.key.parts.contains { EnteredInErrorCleanup.orderTypes.contains($0) }
       warnings.append(
         isOrder
           ? EncounterWarning(.notWithdrawn, "a prescription or booking may still be active, because \(row.warning)")
@@ -137,8 +137,8 @@ extension EncounterStore {
 }
 
 /// Cancels or marks the resources of an encounter that was entered in error, each in its own transaction.
-private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
-  let reader: CheckReader<Store>
+private struct EnteredInErrorCleanup: Sendable {
+  let reader: CheckReader
   let encounter: ResourceID
   let request: Request
 
@@ -147,10 +147,10 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
   private static var markingsAtOnce: Int { 16 }
 
   func run(in nation: Nation) async -> [EncounterWarning] {
-    let listed: CheckResult<[String: [ResourceID]]> = await reader.read(.partsOfCall) { store, clock in
-      if try await hasEncounterWithSameID(in: nation, store, clock) { return [:] }
+    let listed: CheckResult<[String: [ResourceID]]> = await reader.read(.partsOfCall) { store in
+      if try await hasEncounterWithSameID(in: nation, store) { return [:] }
       var ids: [String: [ResourceID]] = [:]
-      try await store.scan(Keys.ofEncounter(encounter), of: nation, clock.rest) { row in
+      try await store.scan(Keys.ofEncounter(encounter), of: nation) { row in
         if let name = row.key.resource(at: nation) { ids[name.type, default: []].append(name.id) }
       }
       return ids
@@ -178,11 +178,11 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
   /// mistake may concern only one of them.
   func warningsOfRelatedEncounters(in home: Nation) async -> [EncounterWarning] {
     let type: String = R4.Encounter.type
-    let found: CheckResult<[EncounterWarning]> = await reader.read(.partsOfCall) { store, clock in
-      let call = try await store.read(R4.Encounter.self, encounter, includingHidden: true, timeout: clock.rest)
-      let later = try await store.resources(R4.Encounter.self, of: encounter, in: home, clock)
+    let found: CheckResult<[EncounterWarning]> = await reader.read(.partsOfCall) { store in
+      let call = try await store.read(R4.Encounter.self, encounter, includingHidden: true)
+      let later = try await store.resources(R4.Encounter.self, of: encounter, in: home)
       let ids: [ResourceID] = later.map(\.id) + [call.resource.partOf].compactMap(\.self)
-      let standing = try await store.bodies(type, ids, near: home, clock).filter { !$0.value.isEnteredInError }
+      let standing = try await store.bodies(type, ids, near: home).filter { !$0.value.isEnteredInError }
       let text =
         "this call was reopened, so it has another encounter. That encounter and its orders were not changed: "
         + "if that encounter is also a mistake, mark it as entered in error too"
@@ -193,20 +193,20 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
   }
 
   /// Returns true if `nation` has a different encounter with the same imported id.
-  private func hasEncounterWithSameID(in nation: Nation, _ store: EncounterStore<Store>, _ clock: Deadline)
+  private func hasEncounterWithSameID(in nation: Nation, _ store: StoreContext)
     async throws(EncounterError) -> Bool
   {
     guard nation != encounter.home, !encounter.isMadeHere, let id = ResourceID(encounter.text, at: nation) else {
       return false
     }
-    return try await !store.bodies(R4.Encounter.type, [id], near: nation, clock).isEmpty
+    return try await !store.bodies(R4.Encounter.type, [id], near: nation).isEmpty
   }
 
   private func withdraw(_ type: String, _ ids: [ResourceID], in nation: Nation) async -> [EncounterWarning] {
     let parts: [(id: ResourceID, json: JSONValue)]
     do throws(EncounterError) {
-      parts = try await reader.read(.partsOfCall) { store, clock in
-        let bodies: [ResourceID: JSONValue] = try await store.bodies(type, ids, near: nation, clock)
+      parts = try await reader.read(.partsOfCall) { store in
+        let bodies: [ResourceID: JSONValue] = try await store.bodies(type, ids, near: nation)
         return ids.compactMap { id in
           if let json = bodies[id], json.resourceType == type { return (id: id, json: json) }
           store.reportDamage(Keys.body(type, id), of: nation)
@@ -265,7 +265,7 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
 
   private func messages(in nation: Nation) async -> [(id: ResourceID, resource: R4.Communication)] {
     await reader.read(.pharmacyMessages) {
-      try await $0.resources(R4.Communication.self, of: encounter, in: nation, $1)
+      try await $0.resources(R4.Communication.self, of: encounter, in: nation)
     }.value ?? []
   }
 

@@ -1,30 +1,22 @@
 import QuartetClient
 
-extension EncounterStore {
-  /// Returns an encounter and its resources from all nations. The order is: the encounter, its patient, the resources
-  /// that refer to it (by nation, type and id), the patient's documents and medication records that have it as their
-  /// `context` and that the caller may read, and the patient's Locations.
-  /// - Throws: `unavailable` if a nation is unreachable; use ``despiteSilence(timeout:_:)`` to omit that nation
-  ///   instead. `damaged` if a resource is corrupt; use ``reportingDamage(to:)`` to report and omit it instead.
-  public func everything(
-    of encounter: ResourceID, timeout: Interval = .seconds(5)
-  ) async throws(EncounterError) -> [StoredJSON] {
+extension StoreContext {
+  package func everything(of encounter: ResourceID) async throws(EncounterError) -> [StoredJSON] {
     try await failingOnUnreportedCorruption { (store) async throws(EncounterError) in
-      try await store.everything(of: encounter, without: [], timeout: timeout)
+      try await store.everything(of: encounter, without: [])
     }
   }
 
   /// The types among an encounter's resources that the caller's roles may not read.
-  package func withheldTypes(of encounter: ResourceID, timeout: Interval) async throws(EncounterError) -> [String] {
-    let clock = Deadline(timeout)
+  package func withheldTypes(of encounter: ResourceID) async throws(EncounterError) -> [String] {
     async let byContext = outcome { () async throws(EncounterError) -> [String] in
-      var reader: RecordReader<Store> = RecordReader(self) { clock.rest }
+      var reader: RecordReader = RecordReader(self)
       guard let call = try await reader.find(R4.Encounter.type, encounter, near: nil) else { return [] }
-      return try await contextResources(of: call, clock).withheld
+      return try await contextResources(of: call).withheld
     }
     let indexed = await Nation.allCases.concurrentMap { nation async throws(EncounterError) -> [String] in
       var samples: [String: ResourceID] = [:]
-      try await scan(Keys.ofEncounter(encounter), of: nation, clock.rest) { row in
+      try await scan(Keys.ofEncounter(encounter), of: nation) { row in
         if let name = row.key.resource(at: nation) { samples[name.type] = name.id }
       }
       let refused = await Set(samples.map { ResourceName(type: $0, id: $1) }).results { name -> String? in
@@ -41,38 +33,36 @@ extension EncounterStore {
     return Set(try indexed.get().joined() + others.get()).sorted()
   }
 
-  package func everything(
-    of encounter: ResourceID, without types: [String], timeout: Interval
-  ) async throws(EncounterError) -> [StoredJSON] {
-    try await contents(of: encounter, without: types, timeout: timeout) { _ in true }.resources
+  package func everything(of encounter: ResourceID, without types: [String]) async throws(EncounterError)
+    -> [StoredJSON]
+  {
+    try await contents(of: encounter, without: types) { _ in true }.resources
   }
 
   /// Returns the types and ids of the resources that `everything` returns. Most come from the index without being read.
   /// Encounters and ServiceRequests are still read, to find the Locations that they refer to.
-  package func namesOfEverything(
-    of encounter: ResourceID, without types: [String], timeout: Interval
-  ) async throws(EncounterError) -> [(type: String, id: ResourceID)] {
-    try await contents(of: encounter, without: types, timeout: timeout) {
+  package func namesOfEverything(of encounter: ResourceID, without types: [String]) async throws(EncounterError) -> [(
+    type: String, id: ResourceID
+  )] {
+    try await contents(of: encounter, without: types) {
       $0 == R4.Encounter.type || $0 == R4.ServiceRequest.type
     }.names
   }
 
   private func contents(
-    of encounter: ResourceID, without types: [String], timeout: Interval,
-    reading isRead: @escaping @Sendable (_ type: String) -> Bool
+    of encounter: ResourceID, without types: [String], reading isRead: @escaping @Sendable (_ type: String) -> Bool
   ) async throws(EncounterError) -> (names: [(type: String, id: ResourceID)], resources: [StoredJSON]) {
-    let clock = Deadline(timeout)
-    let encounter = try await locate(R4.Encounter.type, encounter, timeout: clock.rest)
-    let head = try await read(R4.Encounter.self, encounter, includingHidden: true, timeout: clock.rest)
+    let encounter = try await locate(R4.Encounter.type, encounter)
+    let head = try await read(R4.Encounter.self, encounter, includingHidden: true)
     let call = StoredJSON(type: R4.Encounter.type, id: head.id, nation: head.nation, json: head.resource.json)
-    let others = try await namesakes(of: encounter, R4.Encounter.type, timeout: clock.rest)
-    async let patient = outcome { () async throws(EncounterError) in try await self.patient(namedBy: call, clock) }
+    let others = try await namesakes(of: encounter, R4.Encounter.type)
+    async let patient = outcome { () async throws(EncounterError) in try await self.patient(namedBy: call) }
     async let byContext = outcome { () async throws(EncounterError) in
-      try await contextResources(of: call, without: types, clock).resources
+      try await contextResources(of: call, without: types).resources
     }
     async let byIndex = Nation.allCases.filter { !others.contains($0) }.concurrentMap {
       nation async throws(EncounterError) in
-      try await indexedParts(of: encounter, in: nation, without: types, reading: isRead, clock)
+      try await indexedParts(of: encounter, in: nation, without: types, reading: isRead)
     }
     let answers = await (patient: patient, byIndex: byIndex, byContext: byContext)
     let first = try [call] + answers.patient.get()
@@ -81,7 +71,7 @@ extension EncounterStore {
       !others.contains($0.nation) && $0.json.encounterReferred != encounter
     }
     let found: [StoredJSON] = first + indexed.flatMap(\.resources) + last
-    let places: [StoredJSON] = try await places(namedBy: found, clock)
+    let places: [StoredJSON] = try await places(namedBy: found)
     var names: [(type: String, id: ResourceID)] = first.map { ($0.type, $0.id) }
     names += indexed.flatMap(\.names).map { ($0.type, $0.id) }
     names += (last + places).map { ($0.type, $0.id) }
@@ -90,11 +80,11 @@ extension EncounterStore {
 
   /// Returns the call's patient, or nothing. An imported encounter can refer to a patient who is not stored
   /// (`notFound`), or to an id that exists in several nations (`conflict`).
-  private func patient(namedBy call: StoredJSON, _ clock: Deadline) async throws(EncounterError) -> [StoredJSON] {
+  private func patient(namedBy call: StoredJSON) async throws(EncounterError) -> [StoredJSON] {
     guard let patient = R4.Encounter(json: call.json)?.patient else { return [] }
     do {
-      let located = try await locate(R4.Patient.type, patient, near: call.nation, timeout: clock.rest)
-      guard let read = try await readIfSound(R4.Patient.self, located, clock) else { return [] }
+      let located = try await locate(R4.Patient.type, patient, near: call.nation)
+      guard let read = try await readIfSound(R4.Patient.self, located) else { return [] }
       return [StoredJSON(type: R4.Patient.type, id: read.id, nation: read.nation, json: read.resource.json)]
     } catch  where error.code == .notFound || error.code == .conflict {
       return []
@@ -103,16 +93,15 @@ extension EncounterStore {
 
   /// Returns what one nation's index lists for the encounter, and the resources among them that `isRead` selects.
   private func indexedParts(
-    of encounter: ResourceID, in nation: Nation, without types: [String], reading isRead: (_ type: String) -> Bool,
-    _ clock: Deadline
+    of encounter: ResourceID, in nation: Nation, without types: [String], reading isRead: (_ type: String) -> Bool
   ) async throws(EncounterError) -> (names: [ResourceName], resources: [StoredJSON]) {
     var names: [ResourceName] = []
-    try await scan(Keys.ofEncounter(encounter), of: nation, clock.rest) { row in
+    try await scan(Keys.ofEncounter(encounter), of: nation) { row in
       guard let name = row.key.resource(at: nation) else { return reportDamage(row.key, of: nation) }
       if !types.contains(name.type) { names.append(name) }
     }
     let wanted = names.filter { isRead($0.type) }
-    let bodies = try await RecordReader(self) { clock.rest }.rows(wanted.map { Keys.body($0.type, $0.id) }, of: nation)
+    let bodies = try await RecordReader(self).rows(wanted.map { Keys.body($0.type, $0.id) }, of: nation)
     var found: [StoredJSON] = []
     for (name, body) in zip(wanted, bodies) {
       if body == nil { reportDamage(Keys.ofEncounter(encounter, name.type, name.id), of: nation) }
@@ -125,14 +114,13 @@ extension EncounterStore {
   /// Returns one nation's resources of a type that refer to the encounter, ordered by id. Corrupt ones are reported and
   /// omitted.
   func resources<Resource: R4Resource>(
-    _ type: Resource.Type, of encounter: ResourceID, besides known: ResourceID? = nil, in nation: Nation,
-    _ clock: Deadline
+    _ type: Resource.Type, of encounter: ResourceID, besides known: ResourceID? = nil, in nation: Nation
   ) async throws(EncounterError) -> [(id: ResourceID, resource: Resource)] {
     var ids: [ResourceID] = []
-    try await scan(KeyRange(prefix: Keys.ofEncounter(encounter, type.type)), of: nation, clock.rest) { row in
+    try await scan(KeyRange(prefix: Keys.ofEncounter(encounter, type.type)), of: nation) { row in
       if let id = row.key.lastPart.flatMap({ ResourceID($0, at: nation) }), id != known { ids.append(id) }
     }
-    let read = try await bodies(type.type, ids, near: nation, clock)
+    let read = try await bodies(type.type, ids, near: nation)
     return ids.compactMap { id in
       if let json = read[id], let resource = Resource(json: json) { return (id, resource) }
       reportDamage(Keys.body(type.type, id), of: nation)
@@ -142,15 +130,13 @@ extension EncounterStore {
 
   /// Returns the patient's current and earlier Locations. A Location does not refer to its encounter, so they are found
   /// through the references in `resources`.
-  private func places(
-    namedBy resources: [StoredJSON], _ clock: Deadline
-  ) async throws(EncounterError) -> [StoredJSON] {
+  private func places(namedBy resources: [StoredJSON]) async throws(EncounterError) -> [StoredJSON] {
     var places: [StoredJSON] = []
     for request in resources {
       for id in request.json.patientPlaces where !places.contains(where: { $0.id == id }) {
         do {
-          let located = try await locate(R4.Location.type, id, near: request.nation, timeout: clock.rest)
-          guard let found = try await readIfSound(R4.Location.self, located, includingHidden: true, clock) else {
+          let located = try await locate(R4.Location.type, id, near: request.nation)
+          guard let found = try await readIfSound(R4.Location.self, located, includingHidden: true) else {
             continue
           }
           places.append(

@@ -60,8 +60,8 @@ extension CheckReader {
     for case .confirm(let help, let named) in performed.pendingSteps {
       let calls: [ResourceID] = named.map { ResourceID($0.text, at: performed.nation) ?? $0 }
       let now: Instant = performed.clusterTime ?? request.at
-      let result: CheckResult<TaskChains?> = await read(.help) { store, clock in
-        let search = HelpSearch(store: store, now: now, clock: clock)
+      let result: CheckResult<TaskChains?> = await read(.help) { store in
+        let search = HelpSearch(store: store, now: now)
         let tasks: TaskChains = try await search.tasks(of: calls)
         return try await search.finds(help, in: calls, tasks) ? tasks : nil
       }
@@ -73,10 +73,9 @@ extension CheckReader {
 }
 
 /// Looks for the help that a call needed. All times are those of the events, so a paper form's counts.
-private struct HelpSearch<Store: KeyValueStore> {
-  let store: EncounterStore<Store>
+private struct HelpSearch {
+  let store: StoreContext
   let now: Instant
-  let clock: Deadline
 
   private struct LatestTriage {
     /// Nil if another system set the priority and never changed it. Any help then counts.
@@ -89,7 +88,7 @@ private struct HelpSearch<Store: KeyValueStore> {
   func tasks(of calls: [ResourceID]) async throws(EncounterError) -> TaskChains {
     var tasks: [(id: ResourceID, resource: R4.Task)] = []
     for call in calls {
-      tasks += try await store.tasks(of: call, in: call.home ?? .england, clock).byID.map { ($0, $1) }
+      tasks += try await store.tasks(of: call, in: call.home ?? .england).byID.map { ($0, $1) }
     }
     return TaskChains(tasks)
   }
@@ -105,8 +104,8 @@ private struct HelpSearch<Store: KeyValueStore> {
   /// Returns the latest triage of the first call that has one.
   private func latestTriage(of calls: [ResourceID]) async throws -> LatestTriage {
     for id in calls {
-      async let reading = store.records(thatWrote: R4.Encounter.type, id, clock)
-      let call = try await store.read(R4.Encounter.self, id, includingHidden: true, timeout: clock.rest)
+      async let reading = store.records(thatWrote: R4.Encounter.type, id)
+      let call = try await store.read(R4.Encounter.self, id, includingHidden: true)
       guard call.resource.json["priority"] != nil else { continue }
       let records: [RequestRecord] = try await reading
       // If the history is cut short, the triage was no later than its oldest known change.
@@ -122,9 +121,9 @@ private struct HelpSearch<Store: KeyValueStore> {
 
   /// Returns when another system last replaced the call's priority with another, within the latest `count` versions.
   private func lastChangeOfPriority(in call: ResourceID, among count: Int) async throws(EncounterError) -> Instant? {
-    guard let current = try await store.current(R4.Encounter.type, call, timeout: clock.rest) else { return nil }
+    guard let current = try await store.current(R4.Encounter.type, call) else { return nil }
     let numbers: [UInt64] = Array((1...current.name.version).suffix(count))
-    let triaged: [StoredVersion] = try await store.versions(numbers, upTo: current, timeout: clock.rest).filter {
+    let triaged: [StoredVersion] = try await store.versions(numbers, upTo: current).filter {
       $0.json["priority"] != nil
     }
     return zip(triaged, triaged.dropFirst()).filter {
@@ -151,7 +150,7 @@ private struct HelpSearch<Store: KeyValueStore> {
   /// A released claim does not count, because its clinician has not rung.
   private func claims(of callback: ResourceID) async throws(EncounterError) -> [Instant] {
     var (begun, heldUntil): ([Instant], Instant) = ([], SharedRow.epoch)
-    for record in try await store.records(thatWrote: R4.Task.type, callback, clock) {
+    for record in try await store.records(thatWrote: R4.Task.type, callback) {
       if [PutBackCallback.name, MoveCallback.name, ReleaseTask.name].contains(record.operation) {
         heldUntil = SharedRow.epoch
       }
@@ -172,17 +171,17 @@ private struct HelpSearch<Store: KeyValueStore> {
     let home: Nation = call.home ?? .england
     var hasItem: Bool = false
     let items = KeyRange(prefix: Keys.ofEncounter(call, R4.MedicationRequest.type))
-    try await store.scan(items, of: home, clock.rest, limit: 1) { _ in hasItem = true }
+    try await store.scan(items, of: home, limit: 1) { _ in hasItem = true }
     guard hasItem, let time else { return hasItem }
     var requests: [Identifier] = []
-    for patient in Set(try await store.records(thatWrote: R4.Encounter.type, call, clock).compactMap(\.patient)) {
+    for patient in Set(try await store.records(thatWrote: R4.Encounter.type, call).compactMap(\.patient)) {
       var later: KeyRange = Keys.audit(patient)
       later.start = Keys.audit(patient, time, .zero)
-      try await store.scan(later, of: home, clock.rest) {
+      try await store.scan(later, of: home) {
         requests += [$0.key.lastPart.flatMap { Identifier($0) }].compactMap(\.self)
       }
     }
-    let rows: [KeyValue?] = try await RecordReader(store) { clock.rest }.rows(requests.map(Keys.request), of: home)
+    let rows: [KeyValue?] = try await RecordReader(store).rows(requests.map(Keys.request), of: home)
     return zip(requests, rows).contains { request, row in
       let record = RequestRecord(row?.value?.bytes ?? [], request: request, home: home)
       return record?.operation == IssuePrescription.name && record?.encounter?.text == call.text

@@ -78,7 +78,7 @@ extension TransferCare: StagedOperation {
     minimal(request, if: error.code == .unauthorised)
   }
 
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Arranged>) async {
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<Arranged>) async {
     // Warn if the receiving nation is partitioned. `isAway` returns false for a timeout above `timeoutMax`, assuming
     // that the client prefers to wait. A transfer never waits for the receiving nation, so cap the timeout to get a
     // real answer.

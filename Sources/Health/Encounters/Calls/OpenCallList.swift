@@ -75,15 +75,14 @@ package struct OpenCallList: Sendable {
   }
 
   /// - Parameter shown: the ids of the calls that the service's dispatch queue and units show.
-  package mutating func refresh<Store>(
-    of service: Service, besides shown: Set<String>, in store: EncounterStore<Store>, timeout: Interval
+  package mutating func refresh(
+    of service: Service, besides shown: Set<String>, in store: StoreContext
   ) async throws(EncounterError) {
-    let clock = Deadline(timeout)
-    let found = try await store.openEncountersAndSilence(at: service, limit: .max, timeout: clock.rest)
+    let found = try await store.openEncountersAndSilence(at: service, limit: .max)
     let calls: [EncounterFound] = found.calls.filter { !shown.contains($0.encounter.text) }
-    let open: [ResourceID: [Work]] = try await store.openWork(of: calls.map(\.encounter), near: service.nation, clock)
+    let open: [ResourceID: [Work]] = try await store.openWork(of: calls.map(\.encounter), near: service.nation)
     let idle: [ResourceID: [Work]] = open.filter { !$0.value.contains { $0.kind == .dispatch } }
-    await readEndings(of: idle.mapValues { $0.map(\.task) }, near: service.nation, in: store, clock)
+    await readEndings(of: idle.mapValues { $0.map(\.task) }, near: service.nation, in: store)
     silent = found.silent
     rows = calls.map { call in
       let waiting: [Work] = open[call.encounter] ?? []
@@ -99,7 +98,7 @@ package struct OpenCallList: Sendable {
       return Row(
         call: call, state: endings[call.encounter] == nil ? .unread : .nothingWaiting, work: Array(ended.prefix(1)))
     }
-    await markLackOfHelp(near: service.nation, in: store, clock)
+    await markLackOfHelp(near: service.nation, in: store)
     func order(_ row: Row) -> (State, Int64) {
       if row.state == .stoodDown { return (row.state, -row.work[0].end.milliseconds) }
       return (row.state, row.work.isEmpty || row.lacksHelp ? Int64(row.call.rank.orLeastUrgent) : .max)
@@ -107,7 +106,7 @@ package struct OpenCallList: Sendable {
     rows.sort { order($0) < order($1) }
   }
 
-  private mutating func markLackOfHelp<Store>(near nation: Nation, in store: EncounterStore<Store>, _ clock: Deadline)
+  private mutating func markLackOfHelp(near nation: Nation, in store: StoreContext)
     async
   {
     let places: [Int] = rows.indices.filter { place in
@@ -116,7 +115,7 @@ package struct OpenCallList: Sendable {
     }
     // The index has only the triage's rank, which does not tell whether a callback was enough.
     let calledBack: [ResourceID] = places.filter { !rows[$0].work.isEmpty }.map { rows[$0].call.encounter }
-    let calls = try? await store.details(R4.Encounter.type, calledBack, near: nation, clock).found
+    let calls = await store.unlessFailed { try await store.details(R4.Encounter.type, calledBack, near: nation).found }
     for place in places {
       guard !rows[place].work.isEmpty else {
         rows[place].lacksHelp = true
@@ -129,8 +128,8 @@ package struct OpenCallList: Sendable {
   }
 
   /// - Parameter idle: the calls without an open ambulance task, each with its open callbacks.
-  private mutating func readEndings<Store>(
-    of idle: [ResourceID: [ResourceID]], near nation: Nation, in store: EncounterStore<Store>, _ clock: Deadline
+  private mutating func readEndings(
+    of idle: [ResourceID: [ResourceID]], near nation: Nation, in store: StoreContext
   ) async {
     refreshCount += 1
     endings = endings.filter { idle[$0.key] == $0.value.open }
@@ -141,9 +140,11 @@ package struct OpenCallList: Sendable {
     func homeOf(_ call: ResourceID) -> Nation { call.home ?? nation }
     // The service's own nation comes first, so that an unreachable one cannot use up its time.
     for home in [nation] + Nation.allCases.filter({ $0 != nation }) {
-      let patience: Deadline = home == nation ? clock : Deadline(min(clock.rest, .seconds(1)))
+      let patience: Deadline = home == nation ? store.clock : Deadline(min(store.timeout, .seconds(1)))
       let read: [ResourceID: [Work]] = await Set(due.filter { homeOf($0) == home }).results { call in
-        guard patience.left != nil, let tasks = try? await store.tasks(of: call, in: home, patience) else { return nil }
+        guard patience.left != nil,
+          let tasks = await store.unlessFailed({ try await store.within(patience).tasks(of: call, in: home) })
+        else { return nil }
         return tasks.work(of: Array(tasks.byID.keys))
       }
       for (call, work) in read {
@@ -173,14 +174,14 @@ extension TaskChains {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Returns each call's open tasks in all nations. It leaves out a call whose tasks cannot be read.
-  fileprivate func openWork(of calls: [ResourceID], near nation: Nation, _ clock: Deadline) async throws(EncounterError)
+  fileprivate func openWork(of calls: [ResourceID], near nation: Nation) async throws(EncounterError)
     -> [ResourceID: [OpenCallList.Work]]
   {
     var ids: [ResourceID: [ResourceID]] = [:]
     for (home, calls) in Dictionary(grouping: calls, by: { $0.home ?? nation }) {
-      var reader = RecordReader(self) { home == nation ? clock.rest : min(clock.rest, .seconds(1)) }
+      var reader = RecordReader(home == nation ? self : within(min(clock.rest, .seconds(1))))
       reader.takesLastKnown = home != nation
       do throws(EncounterError) {
         for (call, row) in zip(calls, try await reader.rows(calls.map(Keys.openWork), of: home)) {
@@ -192,7 +193,7 @@ extension EncounterStore {
       }
     }
     var tasks = TaskChains()
-    try await tasks.read(ids.values.flatMap(\.self), near: nation, in: self, clock)
+    try await tasks.read(ids.values.flatMap(\.self), near: nation, in: self)
     return ids.compactMapValues { tasks.work(of: $0)?.filter(\.status.isOpen) }
   }
 }

@@ -152,7 +152,7 @@ public struct ReopenEncounter: EncounterOperation {
 }
 
 extension ReopenEncounter: StagedOperation {
-  func prepared<Store>(_ reader: CheckReader<Store>) async -> ReopenEncounter {
+  func prepared(_ reader: CheckReader) async -> ReopenEncounter {
     var prepared = self
     prepared.requests = await reader.requests(of: encounter)
     return prepared

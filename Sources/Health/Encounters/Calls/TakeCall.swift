@@ -97,37 +97,32 @@ extension TakeCall: StagedOperation {
     minimal(request, if: error.code != .deadline && error.code != .requestReused)
   }
 
-  func prepared<Store>(_ reader: CheckReader<Store>) async -> TakeCall {
+  func prepared(_ reader: CheckReader) async -> TakeCall {
     var prepared = self
     // A malformed detail is not stored as such, so it must not count against a match.
     let described = R4.Patient(json: StoredContent(CallerDetails(patient).patient.json).json) ?? patient
-    let result = await reader.read(.existingRecords) { try await Self.searchInReach(for: described, in: $0, $1) }
+    let result = await reader.read(.existingRecords) { try await Self.searchInReach(for: described, in: $0) }
     prepared.found = result.value ?? PatientSearchOutcome()
     if case .stale = result { prepared.found.isWhole = false }
     return prepared
   }
 
-  private static func searchInReach<Store>(for patient: R4.Patient, in store: EncounterStore<Store>, _ clock: Deadline)
+  private static func searchInReach(for patient: R4.Patient, in store: StoreContext)
     async throws -> PatientSearchOutcome
   {
-    guard !RecordReader(store, timeout: { .zero }).ranges(relating: patient).isEmpty else {
+    guard !RecordReader(store).ranges(relating: patient).isEmpty else {
       return PatientSearchOutcome(isWhole: true)
     }
-    // Start searching all nations at once, since they are nearly always reachable. Check reachability in parallel, and
-    // restart the search if one is not.
-    let everywhere = Swift.Task { try await search(for: patient, in: store, clock) }
-    defer { everywhere.cancel() }
-    let nations: Answers<Bool> = try await store.indexGaps(timeout: clock.rest / 2)
-    guard !nations.silent.isEmpty else { return try await everywhere.value }
-    everywhere.cancel()
-    let reachable = store.without(nations.silent.map(\.nation), lastKnown: nations.stale.map(\.nation))
-    return try await search(for: patient, in: reachable, clock)
+    let store = await store.readingAhead(relating: patient)
+    let nations: Answers<Bool> = try await store.within(store.timeout / 2).indexGaps()
+    return try await search(
+      for: patient, in: store.without(nations.silent.map(\.nation), lastKnown: nations.stale.map(\.nation)))
   }
 
-  private static func search<Store>(for patient: R4.Patient, in store: EncounterStore<Store>, _ clock: Deadline)
+  private static func search(for patient: R4.Patient, in store: StoreContext)
     async throws -> PatientSearchOutcome
   {
-    var reader = RecordReader(store) { clock.rest }
+    var reader = RecordReader(store)
     // Search with the number marked as unverified, so that a wrongly verified number does not exclude records that
     // match on other details.
     var untraced = CallerDetails(patient)

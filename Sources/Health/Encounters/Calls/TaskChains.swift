@@ -22,14 +22,14 @@ struct TaskChains: Sendable {
   }
 
   /// Reads these tasks and their successors. A task of another nation is stale or missing if that is unreachable.
-  mutating func read<Store>(
-    _ ids: [ResourceID], near nation: Nation, in store: EncounterStore<Store>, _ clock: Deadline
+  mutating func read(
+    _ ids: [ResourceID], near nation: Nation, in store: StoreContext
   )
     async throws(EncounterError)
   {
     var wanted: [ResourceID] = ids.filter { byID[$0] == nil }
     for _ in 0..<SyncTask.handOversMax where !wanted.isEmpty {
-      let bodies: [ResourceID: JSONValue] = try await store.details(R4.Task.type, wanted, near: nation, clock).found
+      let bodies: [ResourceID: JSONValue] = try await store.details(R4.Task.type, wanted, near: nation).found
       let tasks: [ResourceID: R4.Task] = bodies.compactMapValues { R4.Task(json: $0) }
       byID.merge(tasks) { known, _ in known }
       wanted = tasks.values.compactMap(\.successor).filter { byID[$0] == nil }
@@ -42,13 +42,13 @@ extension R4.Task {
   var changed: Instant? { json["lastModified"]?.instant ?? json["authoredOn"]?.instant }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Reads all tasks of a call, whether open or ended.
-  func tasks(of call: ResourceID, besides known: ResourceID? = nil, in home: Nation, _ clock: Deadline)
+  func tasks(of call: ResourceID, besides known: ResourceID? = nil, in home: Nation)
     async throws(EncounterError) -> TaskChains
   {
-    var tasks = TaskChains(try await resources(R4.Task.self, of: call, besides: known, in: home, clock))
-    try await tasks.read(tasks.byID.values.compactMap(\.successor), near: home, in: self, clock)
+    var tasks = TaskChains(try await resources(R4.Task.self, of: call, besides: known, in: home))
+    try await tasks.read(tasks.byID.values.compactMap(\.successor), near: home, in: self)
     return tasks
   }
 }

@@ -112,7 +112,7 @@ extension SetDisposition: StagedOperation {
     return (plain, request)
   }
 
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Disposed>) async {
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<Disposed>) async {
     let told = await reader.passOnTasks(of: &performed, priority: priority, request)
     await reader.updateTasks(of: &performed, priority: priority, request)
     await reader.warnOfBookings(&performed)

@@ -1,31 +1,14 @@
-public import QuartetBase
+import QuartetBase
 import QuartetClient
 import QuartetModel
 
-extension EncounterStore {
-  /// Verifies every rule over the whole store. It changes nothing. Services may go on meanwhile.
-  ///
-  /// It takes time in proportion to the store, and a fixed amount of memory: tens of megabytes.
-  ///
-  /// - Parameter progress: told how many rows have been checked.
-  /// - Throws: `wrongIndexKeys`, instead of a fault for every row that they would make.
-  public func check(
-    timeout: Interval = .seconds(10), progress: (@Sendable (Int) -> Void)? = nil
-  ) async throws(EncounterError) -> CheckReport {
-    try await check(from: CheckMark(), timeout: timeout) { step in progress?(step.mark.tally.report.rows) }
+extension StoreContext {
+  package func check(progress: (@Sendable (Int) -> Void)? = nil) async throws(EncounterError) -> CheckReport {
+    try await check(from: CheckMark()) { step in progress?(step.mark.tally.report.rows) }
   }
 
-  /// The same, from any place on.
-  ///
-  /// - Parameters:
-  ///   - mark: where a check was broken off, or `CheckMark()`.
-  ///   - settler: in whose name requests between nations that were broken off more than a minute ago are completed or taken
-  ///     back; nil: they are left as they are.
-  ///   - onStep: told after each page of rows how far the check has come.
-  /// - Throws: `invalid` if the mark was made in another cluster, or the store has been put back since.
-  public func check(
-    from mark: CheckMark, settlingAs settler: Agent? = nil, timeout: Interval = .seconds(10),
-    onStep: (CheckStep) -> Void = { _ in }
+  package func check(
+    from mark: CheckMark, settlingAs settler: Agent? = nil, onStep: (CheckStep) -> Void = { _ in }
   ) async throws(EncounterError) -> CheckReport {
     var run = CheckRun(self, from: mark, settler: settler, timeout: timeout)
     return try await run.finish(onStep)
@@ -33,16 +16,16 @@ extension EncounterStore {
 }
 
 /// A check of all keyspaces, one after the other.
-struct CheckRun<Store: KeyValueStore> {
-  private let store: EncounterStore<Store>
-  private(set) var pages: PageCheck<Store>
+struct CheckRun {
+  private let store: StoreContext
+  private(set) var pages: PageCheck
   /// What can be told to somebody who goes on from here.
   private var mark: CheckMark
   private var reached: CheckMark
   private var settled: Set<Identifier> = []
 
   init(
-    _ store: EncounterStore<Store>, from mark: CheckMark, settler: Agent?, timeout: Interval,
+    _ store: StoreContext, from mark: CheckMark, settler: Agent?, timeout: Interval,
     _ limits: CheckLimits = CheckLimits()
   ) {
     self.store = store
@@ -52,7 +35,7 @@ struct CheckRun<Store: KeyValueStore> {
   }
 
   mutating func finish(_ onStep: (CheckStep) -> Void) async throws(EncounterError) -> CheckReport {
-    try await store.requireOwnKeys(timeout: pages.reader.timeout)
+    try await store.within(pages.reader.timeout).requireOwnKeys()
     try await begin()
     for nation in Nation.allCases where nation.rawValue >= mark.nation.rawValue {
       if nation != mark.nation { reached.begin(nation) }
@@ -87,9 +70,9 @@ struct CheckRun<Store: KeyValueStore> {
   private mutating func check(_ nation: Nation, _ onStep: (CheckStep) -> Void) async throws(EncounterError) {
     pages.begin(nation)
     // For people, who can do without.
-    let total = try? await store.store(of: nation).range(
+    let total = await store.unlessFailed { try await store.store(of: nation).range(
       RangeQuery(range: .all, countOnly: true), options: ReadOptions(timeout: pages.reader.timeout)
-    ).value.count
+    ).value.count }
     var walk = RangeWalk(KeyRange(start: reached.after?.successor ?? KeyRange.all.start, end: nil))
     while true {
       let page = try await pages.next(walk.range, of: nation)
@@ -106,7 +89,7 @@ struct CheckRun<Store: KeyValueStore> {
     }
   }
 
-  private mutating func take(_ page: PageCheck<Store>.Page, of nation: Nation) {
+  private mutating func take(_ page: PageCheck.Page, of nation: Nation) {
     reached.cluster = page.reply.origin.cluster
     if !reached.tally.report.revisions.contains(where: { $0.nation == nation }) {
       reached.tally.report.revisions.append(

@@ -1,49 +1,39 @@
-public import QuartetBase
-public import QuartetIdentifiers
+import QuartetBase
+package import QuartetIdentifiers
 import QuartetJSON
 import QuartetModel
 import QuartetClient
 
-extension EncounterStore {
-  /// Gives up a patient's number that is registered for a record which never came to be, or does not have it any more: so
-  /// that another can have it.
-  ///
-  /// First a fence is put up at the record's home, in a transaction that holds only while the record is as it was seen; from
-  /// then on the record can never rely on the claim, however late its own transaction comes. Then the claim goes.
-  ///
-  /// - Returns: false when nobody has the number.
-  /// - Throws: `conflict` while an active record has the number.
-  public func releaseClaim(
-    on number: PatientNumber, timeout: Interval = .seconds(5)
-  ) async throws(EncounterError) -> Bool {
-    try await release(RowAddress(number.scheme.registry, Keys.claim(ofNumber: secrets.code(of: number))), timeout) { _, _ in true }
+extension StoreContext {
+  package func releaseClaim(on number: PatientNumber) async throws(EncounterError) -> Bool {
+    try await release(RowAddress(number.scheme.registry, Keys.claim(ofNumber: secrets.code(of: number)))) { _, _ in true }
   }
 
   /// Releases the claim on a former number of an active record. Returns false for any other number, and on any error.
-  func releaseIfCorrected(_ address: RowAddress, timeout: Interval) async -> Bool {
+  func releaseIfCorrected(_ address: RowAddress) async -> Bool {
     // A reservation of an unverified number has the form of a source's id, and is never deleted.
     guard !address.key.isOfSourceID else { return false }
-    let released = try? await release(address, timeout) { claim, owner in
+    let released = await unlessFailed { try await release(address) { claim, owner in
       // The record of the claim's request shows that its transaction is not still on its way.
       let keys = [Keys.request(claim.request), Keys.body(R4.Patient.type, owner.id)]
-      guard let rows = try? await store(of: claim.home).get(keys, options: ReadOptions(timeout: timeout)).value else { return false }
+      guard let rows = await unlessFailed({ try await store(of: claim.home).get(keys, options: clock.reading).value }) else { return false }
       return owner.type == R4.Patient.type && rows[0] != nil && rows[1]?.json.flatMap { R4.Patient(json: $0) }?.isActive == true
-    }
+    } }
     return released == true
   }
 
   private func release(
-    _ address: RowAddress, _ timeout: Interval, if isWanted: (ClaimRow, LocalReference) async -> Bool
+    _ address: RowAddress, if isWanted: (ClaimRow, LocalReference) async -> Bool
   ) async throws(EncounterError) -> Bool {
     let (key, registry) = (address.key, store(of: address.nation))
-    let options = ReadOptions(timeout: timeout)
+    let options = clock.reading
     let row = try await reading { () async throws(QuartetError) in try await registry.get(key, options: options) }
     guard let found = row.value else { return false }
     guard let claim = found.value.flatMap({ ClaimRow($0.bytes) }), let owner = LocalReference(claim.owner) else {
       throw .damaged("the registration of a number cannot be read")
     }
     guard await isWanted(claim, owner) else { return false }
-    try await fence(key, claim, owner, timeout)
+    try await fence(key, claim, owner)
     let freed = try await reading { () async throws(QuartetError) in
       try await registry.transaction(
         Transaction(
@@ -55,11 +45,9 @@ extension EncounterStore {
     return true
   }
 
-  private func fence(
-    _ key: Key, _ claim: ClaimRow, _ owner: LocalReference, _ timeout: Interval
-  ) async throws(EncounterError) {
+  private func fence(_ key: Key, _ claim: ClaimRow, _ owner: LocalReference) async throws(EncounterError) {
     let home = store(of: claim.home)
-    let options = ReadOptions(timeout: timeout)
+    let options = clock.reading
     let headKey = Keys.head(owner.type, owner.id)
     let rows = try await reading { () async throws(QuartetError) in
       try await home.get([headKey, Keys.body(owner.type, owner.id)], options: options)

@@ -1,23 +1,21 @@
-public import QuartetBase
+import QuartetBase
 import QuartetClient
 import QuartetModel
 
-extension EncounterStore {
-  /// The row counts of an index rebuild.
-  public struct Rebuilt: Hashable, Sendable {
-    /// The number of rows repaired.
-    public var mended = 0
-    /// The number of rows skipped because they changed concurrently, or because the repair does not fit into a
-    /// transaction.
-    public var passedOver = 0
-    /// The number of rows that need manual attention, because two resources claim them or they cannot be decrypted.
-    public var left = 0
-  }
+/// The row counts of an index rebuild.
+public struct RebuildCounts: Hashable, Sendable {
+  /// The number of rows repaired.
+  public var mended = 0
+  /// The number of rows skipped because they changed concurrently, or because the repair does not fit into a
+  /// transaction.
+  public var passedOver = 0
+  /// The number of rows that need manual attention, because two resources claim them or they cannot be decrypted.
+  public var left = 0
+}
 
-  /// Rebuilds every index row from the stored resources. This is safe while services are running: a row is written only
-  /// if neither it nor its source resources have changed since they were read.
-  public func rebuildIndexes(timeout: Interval = .seconds(10)) async throws(EncounterError) -> Rebuilt {
-    try await requireOwnKeys(timeout: timeout)
+extension StoreContext {
+  package func rebuildIndexes() async throws(EncounterError) -> RebuildCounts {
+    try await requireOwnKeys()
     var rebuild = IndexRebuilder(self, timeout)
     for nation in Nation.allCases { try await rebuild.run(nation) }
     return rebuild.done
@@ -26,17 +24,17 @@ extension EncounterStore {
 
 /// Rebuilds a nation's indexes. It first scans the resources to write missing or wrong index rows, and then scans the
 /// indexes to delete orphaned rows.
-struct IndexRebuilder<Store: KeyValueStore> {
-  private let store: EncounterStore<Store>
+struct IndexRebuilder {
+  private let store: StoreContext
   private let timeout: Interval
-  private var pages: PageCheck<Store>
-  private(set) var done = EncounterStore<Store>.Rebuilt()
+  private var pages: PageCheck
+  private(set) var done = RebuildCounts()
   /// The keys of repeat caller index rows to refill, because they once evicted calls and have room for them again.
   private var forgetful: Set<Key> = []
   /// The number of recent-call rows to rebuild in one batch. Each holds up to ``SharedRow/callsMax`` calls.
   private static var forgetfulMax: Int { 100 }
 
-  init(_ store: EncounterStore<Store>, _ timeout: Interval) {
+  init(_ store: StoreContext, _ timeout: Interval) {
     self.store = store
     self.timeout = timeout
     pages = PageCheck(store, settler: nil, timeout: timeout)
@@ -53,7 +51,7 @@ struct IndexRebuilder<Store: KeyValueStore> {
     }
     try await remember(of: nation)
     let (store, timeout) = (store, timeout)
-    guard try await store.nationsToRebuild(timeout: timeout).contains(nation) else { return }
+    guard try await store.within(timeout).nationsToRebuild().contains(nation) else { return }
     _ = try await store.reading { () async throws(QuartetError) in
       try await store.store(of: nation).put(Keys.fullyIndexed, [], options: WriteOptions(timeout: timeout))
     }

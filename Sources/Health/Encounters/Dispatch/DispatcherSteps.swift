@@ -8,13 +8,13 @@ protocol DispatcherOperation: StagedOperation {
 }
 
 extension DispatcherOperation {
-  func accompany<Store>(_ decision: DecisionView, isCommitted: Bool, _ reader: CheckReader<Store>) async
+  func accompany(_ decision: DecisionView, isCommitted: Bool, _ reader: CheckReader) async
     -> [EncounterWarning]
   {
     await synchronise(beside: decision, isCommitted: isCommitted, reader)
   }
 
-  fileprivate func synchronise<Store>(beside decision: DecisionView, isCommitted: Bool, _ reader: CheckReader<Store>)
+  fileprivate func synchronise(beside decision: DecisionView, isCommitted: Bool, _ reader: CheckReader)
     async -> [EncounterWarning]
   {
     guard let changed = decision.staged.first(where: { $0.id == task }).flatMap({ R4.Task(json: $0.body) }),
@@ -36,7 +36,7 @@ extension StandDown: DispatcherOperation {}
 extension ClaimTask: DispatcherOperation {
   /// Settles an overdue handover before the claim takes its place, so that the other nation's task ends too. That changes
   /// the task, so it is left to the next list if the request expects a version.
-  func accompany<Store>(_ decision: DecisionView, isCommitted: Bool, _ reader: CheckReader<Store>) async
+  func accompany(_ decision: DecisionView, isCommitted: Bool, _ reader: CheckReader) async
     -> [EncounterWarning]
   {
     let stored: JSONValue? = decision.staged.first { $0.id == task }?.before?.body
@@ -47,14 +47,14 @@ extension ClaimTask: DispatcherOperation {
   }
 
   /// Settles a handover that has refused the claim, and then claims once more.
-  func recover<Store>(from error: EncounterError, of request: Request, _ reader: CheckReader<Store>) async -> Request? {
+  func recover(from error: EncounterError, of request: Request, _ reader: CheckReader) async -> Request? {
     guard error.code == .conflict, !request.isMinimal, await settleHandOver(for: request, reader) else { return nil }
     return minimal(request.within(reader.clock), if: true)?.request
   }
 
-  private func settleHandOver<Store>(for request: Request, _ reader: CheckReader<Store>) async -> Bool {
+  private func settleHandOver(for request: Request, _ reader: CheckReader) async -> Bool {
     await reader.write {
-      await $0.settleHandOver(of: task, by: request.agent, at: request.at, within: Deadline(reader.clock.rest / 2))
+      await $0.within(reader.clock.rest / 2).settleHandOver(of: task, by: request.agent, at: request.at)
     }
   }
 }

@@ -27,18 +27,18 @@ public struct MutualAid: Hashable, EncounterOperation {
 }
 
 extension MutualAid: CrossingOperation {
-  func run<Store>(in store: EncounterStore<Store>, as request: Request) async throws(EncounterError)
+  func run(in store: StoreContext, as request: Request) async throws(EncounterError)
     -> Performed<VersionedID>
   {
     let clock = Deadline(request.deadline)
     var aid = self
-    aid.task = try await store.locate(R4.Task.type, task, for: request, within: clock)
+    aid.task = try await store.within(clock).locate(R4.Task.type, task, for: request)
     var performed: Performed<VersionedID>
     if aid.task.home == service.nation {
       performed = try await store.perform(aid.reassignment, as: request.within(clock))
     } else {
-      let done = try await store.cross(
-        .task(aid.task, to: service, reason: reason), R4.Task.self, aid.task, as: request, within: clock)
+      let done = try await store.within(clock).cross(
+        .task(aid.task, to: service, reason: reason), R4.Task.self, aid.task, as: request)
       performed = store.noting(
         Performed(done.made, nation: service.nation, revision: done.revision, isRepeat: done.isRepeat), request)
       performed.warnings = done.warnings
@@ -50,9 +50,8 @@ extension MutualAid: CrossingOperation {
   }
 }
 
-extension EncounterStore {
-  /// The same as ``perform(_:as:)``.
-  public func mutualAid(_ aid: MutualAid, as request: Request) async throws(EncounterError) -> Performed<VersionedID> {
+extension StoreContext {
+  package func mutualAid(_ aid: MutualAid, as request: Request) async throws(EncounterError) -> Performed<VersionedID> {
     try await perform(aid, as: request)
   }
 }

@@ -262,7 +262,7 @@ public struct RequestAmbulance: EncounterOperation {
 }
 
 extension RequestAmbulance: StagedOperation {
-  func prepared<Store>(_ reader: CheckReader<Store>) async -> RequestAmbulance {
+  func prepared(_ reader: CheckReader) async -> RequestAmbulance {
     var prepared = self
     async let tasks = reader.earlierTasks(of: encounter)
     if location.isEmpty { prepared.earlier = await reader.requests(of: encounter) }
@@ -272,7 +272,7 @@ extension RequestAmbulance: StagedOperation {
 
   /// Fails fast if the call is stored in another nation that is partitioned, so that the user can open a new call
   /// instead of waiting. A transferred call remains in its original nation's keyspace.
-  func check<Store>(_ reader: CheckReader<Store>, _ request: Request) async throws(EncounterError) {
+  func check(_ reader: CheckReader, _ request: Request) async throws(EncounterError) {
     guard let home, home != service.nation, await reader.isAway(home, before: request.deadline) else { return }
     throw EncounterError(
       .unavailable,
@@ -285,7 +285,7 @@ extension RequestAmbulance: StagedOperation {
     minimal(request, if: error.code == .unauthorised)
   }
 
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Arranged>) async {
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<Arranged>) async {
     let made: ResourceID? = performed.result.wasMerged ? nil : performed.result.task
     if !performed.tasksToPassOn.isEmpty {
       let told = await reader.passOnTasks(
@@ -310,7 +310,7 @@ extension RequestAmbulance: StagedOperation {
     return step
   }
 
-  private func handOver<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Arranged>)
+  private func handOver(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<Arranged>)
     async
   {
     guard let task = performed.result.task else { return }
@@ -324,13 +324,13 @@ extension RequestAmbulance: StagedOperation {
       // Use only two thirds of the time, so that after a timeout there is time to look up the task's queue for the
       // warning.
       let decided = try await reader.write { (store) async throws(EncounterError) in
-        try await store.carry(crossing, isDestinationAway: isAway, within: Deadline(reader.clock.rest * 2 / 3))
+        try await store.within(reader.clock.rest * 2 / 3).carry(crossing, isDestinationAway: isAway)
       }
       performed.result.made["task"] = decided.made
       performed.warnings += decided.warnings.filter { $0.code == .notConfirmed }
       if !isAway { await reader.warnOfFirstTask(decided.made.id, of: service, &performed) }
     } catch {
-      let stored = await reader.read(.taskQueue) { try await $0.read(R4.Task.self, task, timeout: $1.rest) }.value
+      let stored = await reader.read(.taskQueue) { try await $0.read(R4.Task.self, task) }.value
       if isAway, let stored { performed.result.made["task"]?.version = stored.version }
       let waiting = stored?.resource
       if let successor = waiting?.successor {

@@ -44,7 +44,7 @@ extension UpgradePriority: StagedOperation {
     minimal(request, if: error.code == .unauthorised)
   }
 
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<VersionedID>)
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<VersionedID>)
     async
   {
     let told = await reader.passOnTasks(of: &performed, priority: priority, warnsIfEnded: true, request)

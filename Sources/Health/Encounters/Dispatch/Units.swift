@@ -1,4 +1,4 @@
-public import QuartetBase
+import QuartetBase
 import QuartetClient
 import QuartetJSON
 import QuartetModel
@@ -86,14 +86,11 @@ public struct BusyUnit: Hashable, Sendable {
   public var encounter: ResourceID?
 }
 
-extension EncounterStore {
-  /// Returns a service's units that are allocated to a task, ordered by callsign. Quartet keeps no list of free units.
-  public func busyUnits(of service: Service, timeout: Interval = .seconds(5)) async throws(EncounterError) -> [BusyUnit]
-  {
-    let clock = Deadline(timeout)
+extension StoreContext {
+  package func busyUnits(of service: Service) async throws(EncounterError) -> [BusyUnit] {
     var rows: [(callsign: String, task: ResourceID)] = []
     try await reading { () async throws(QuartetError) in
-      _ = try await listReader(of: service.nation, clock).scan(Keys.units(of: service.code)) { page in
+      _ = try await listReader(of: service.nation).scan(Keys.units(of: service.code)) { page in
         for row in page {
           if row.key.parts.count == 3, let callsign = keyPart(row.key.lastPart),
             let task = row.holder(R4.Task.type, at: service.nation)
@@ -107,7 +104,7 @@ extension EncounterStore {
       }
     }
     // Fail if the tasks cannot be fetched. Otherwise each unit would wrongly appear as leading, with no status.
-    let tasks = try await details(R4.Task.type, rows.map(\.task), near: service.nation, clock, mustArrive: true).found
+    let tasks = try await details(R4.Task.type, rows.map(\.task), near: service.nation, mustArrive: true).found
     return rows.map { callsign, id in
       let task = tasks[id].flatMap { R4.Task(json: $0) }
       let supporter = task?.supporters.first { $0.callsign == callsign }

@@ -13,22 +13,22 @@ package struct EncryptionProgress: Sendable {
   package var badRowCount: Int = 0
 }
 
-extension EncounterStore {
+extension StoreContext {
   private static var rewrittenRowsMax: Int { 100 }
   private static var rewrittenBytesMax: Int { 1 << 20 }
   private static var namedBadRowsMax: Int { 20 }
 
   /// Switches all clients to writing with the newest data key, and then re-encrypts the current rows that do not use
   /// it. If it is interrupted, calling it again completes the work.
-  package func encrypt(timeout: Interval, onProgress: (EncryptionProgress) -> Void = { _ in })
+  package func encrypt(onProgress: (EncryptionProgress) -> Void = { _ in })
     async throws(EncounterError) -> [EncryptionProgress]
   {
     guard secrets.data.newestKeyID != nil, let form = secrets.data.forms.last else {
       throw .invalid("data", "the key file has no data key: add one as 'quartet help index-keys' shows")
     }
-    try await requireOwnKeys(timeout: timeout)
-    for nation in Nation.allCases { try await requireNotRetired(form, in: nation, timeout) }
-    for nation in Nation.allCases { try await switchSeal(of: nation, to: form, timeout) }
+    try await requireOwnKeys()
+    for nation in Nation.allCases { try await requireNotRetired(form, in: nation) }
+    for nation in Nation.allCases { try await switchSeal(of: nation, to: form) }
     var done: [EncryptionProgress] = []
     for nation in Nation.allCases {
       var progress = EncryptionProgress(nation: nation)
@@ -36,9 +36,9 @@ extension EncounterStore {
       while true {
         let (keyspace, query) = (rawStore(of: nation), RangeQuery(range: walk.range, limit: 1_000))
         let page = try await reading { () async throws(QuartetError) in
-          try await keyspace.range(query, options: ReadOptions(timeout: timeout))
+          try await keyspace.range(query, options: clock.reading)
         }
-        try await rewrite(page.value.items, from: page.node, to: form, &progress, timeout)
+        try await rewrite(page.value.items, from: page.node, to: form, &progress)
         progress.rowsSeen += page.value.items.count
         onProgress(progress)
         if !walk.advance(past: page.value) { break }
@@ -49,21 +49,21 @@ extension EncounterStore {
   }
 
   /// Returns true if any reachable nation encrypts new values.
-  package func isEncrypted(timeout: Interval) async throws(EncounterError) -> Bool {
+  package func isEncrypted() async throws(EncounterError) -> Bool {
     guard secrets.data.acceptsClear, secrets.data.newestKeyID != nil else { return !secrets.data.acceptsClear }
     return try await everywhere { (store) async throws(QuartetError) in
-      try await store.readSeal(ReadOptions(timeout: timeout))
+      try await store.readSeal(clock.reading)
       return store.cipher.currentKeyID != 0
     }.heard.contains(where: \.value)
   }
 
   /// Throws if the nation has already retired this key. A key file in the wrong order would otherwise switch the
   /// cluster back to a key that may be compromised.
-  private func requireNotRetired(_ form: DataKeys.StorageForm, in nation: Nation, _ timeout: Interval)
+  private func requireNotRetired(_ form: DataKeys.StorageForm, in nation: Nation)
     async throws(EncounterError)
   {
     do {
-      let mark = try await rawStore(of: nation).get(Keys.retiredKey(form.keyID), options: ReadOptions(timeout: timeout))
+      let mark = try await rawStore(of: nation).get(Keys.retiredKey(form.keyID), options: clock.reading)
       if mark.value == nil { return }
     } catch {
       var failure = EncounterError(reading: error)
@@ -76,7 +76,7 @@ extension EncounterStore {
         + "list the oldest key first, and the new key last")
   }
 
-  private func switchSeal(of nation: Nation, to form: DataKeys.StorageForm, _ timeout: Interval)
+  private func switchSeal(of nation: Nation, to form: DataKeys.StorageForm)
     async throws(EncounterError)
   {
     let cipher = RowCipher(secrets, of: nation)
@@ -84,7 +84,7 @@ extension EncounterStore {
     let keyspace = rawStore(of: nation)
     while true {
       let row = try await reading { () async throws(QuartetError) in
-        try await keyspace.get([Keys.indexKeys], options: ReadOptions(timeout: timeout)).value[0]
+        try await keyspace.get([Keys.indexKeys], options: clock.reading).value[0]
       }
       if row?.value == seal { return }
       var puts: [Operation] = [.put(key: Keys.indexKeys, value: seal, wantsPrevious: false)]
@@ -100,13 +100,12 @@ extension EncounterStore {
         puts.append(.put(key: Keys.fullyIndexed, value: mark, wantsPrevious: false))
       }
       let unchanged = Compare(key: Keys.indexKeys, relation: .equal, target: .modRevision(row?.modRevision ?? .zero))
-      if try await commit(Transaction(compares: [unchanged], success: puts), in: nation, timeout) { return }
+      if try await commit(Transaction(compares: [unchanged], success: puts), in: nation) { return }
     }
   }
 
   private func rewrite(
-    _ rows: [KeyValue], from node: String, to form: DataKeys.StorageForm, _ progress: inout EncryptionProgress,
-    _ timeout: Interval
+    _ rows: [KeyValue], from node: String, to form: DataKeys.StorageForm, _ progress: inout EncryptionProgress
   ) async throws(EncounterError) {
     let nation = progress.nation
     let cipher = RowCipher(secrets, of: nation)
@@ -135,14 +134,14 @@ extension EncounterStore {
         }
       }
       guard !transaction.success.isEmpty else { continue }
-      if try await commit(transaction, in: nation, timeout) {
+      if try await commit(transaction, in: nation) {
         progress.rowsRewritten += transaction.success.count
         continue
       }
       // A client changed one of the rows, which thereby got the new key. Read the batch again and retry the rest.
       let (keyspace, keys) = (rawStore(of: nation), transaction.compares.map(\.key))
       let again = try await reading { () async throws(QuartetError) in
-        try await keyspace.get(keys, options: ReadOptions(timeout: timeout))
+        try await keyspace.get(keys, options: clock.reading)
       }
       let fresh = again.value.compactMap(\.self)
       guard !fresh.elementsEqual(transaction.compares, by: { $1.target == .value($0.value?.digest ?? .zero) }) else {
@@ -150,11 +149,11 @@ extension EncounterStore {
           "node \(again.node) returned rows of '\(nation)' that the keyspace's leader does not have: "
             + "run 'quartet cluster verify'")
       }
-      try await rewrite(fresh, from: again.node, to: form, &progress, timeout)
+      try await rewrite(fresh, from: again.node, to: form, &progress)
     }
   }
 
-  private func commit(_ transaction: Transaction, in nation: Nation, _ timeout: Interval) async throws(EncounterError)
+  private func commit(_ transaction: Transaction, in nation: Nation) async throws(EncounterError)
     -> Bool
   {
     let keyspace = rawStore(of: nation)

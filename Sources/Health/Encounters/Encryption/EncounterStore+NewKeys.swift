@@ -1,4 +1,4 @@
-extension EncounterStore {
+extension StoreContext {
   /// Adds the new data keys from a reloaded key file.
   ///
   /// It never removes a key. Only a scan of all rows could show that a key is unused, and after a mistake all servers

@@ -8,56 +8,46 @@ public import QuartetWire
 /// A value that cannot be decrypted is reported and replaced by a placeholder, so that one bad row does not fail a
 /// whole list. There are two exceptions. Range reads drop such rows of the by-encounter index (`ix/enc/`). And a read
 /// throws if the keyspace's key fingerprint shows that the key file is at fault.
-public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
-  let store: Store
+public struct EncryptedKeyspace: ChangeSource {
+  let context: StoreContext
   let nation: Nation
-  let cipher: KeyspaceCipher
-  let report: (@Sendable (DamagedRow) -> Void)?
-  /// If true, range reads keep the undecryptable index rows that `isUndecryptableIndexRow` would drop. Only the checker sets this.
-  let keepsBadRows: Bool
-  let shared: SharedByCopies
-  /// If set, reads fall back to stale data when the nation is partitioned.
-  var absence: AbsenceWatch?
+  /// If true, reads fall back to stale data when the nation is partitioned.
+  var isWatched: Bool = false
   /// Set for the writes that bind the keyspace to the keys on purpose.
   var mayBind: Bool = false
-  /// Set if the reads belong to a check, which must learn of each one that fails or is stale.
-  let check: RunningCheck?
 
   /// A function that performs a read on the underlying keyspace, either linearizable or stale.
   private typealias ReadFunction = (ReadRequest.Query) async throws(QuartetError) -> StaleReply<ReadResult.Value>
 
-  public var name: String { store.name }
+  public var name: String { context.rawStore(of: nation).name }
+  var cipher: KeyspaceCipher { shared.ciphers[nation.place] }
+  private var shared: SharedByCopies { context.shared }
 
   // MARK: Reading
 
   public func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError)
     -> Reply<ReadResult.Value>
   {
-    do {
-      try shared.requireKeys()
-      let reply = try await answer(query, by: asking(check?.limit(options, for: nation) ?? options))
-      if absence?.isAway == true { check?.noteAbsence(of: nation) }
-      return Reply(reply.staleValue, origin: reply.origin)
-    } catch {
-      check?.note(error, of: nation)
-      throw error
+    if case .omitted = context.policy(of: nation) {
+      return Reply(
+        .range(RangeResult(items: [], more: false, count: 0)),
+        origin: Origin(keyspace: name, revision: .zero, node: "", nation: "", cluster: .zero, term: 0))
     }
+    try shared.requireKeys()
+    let reply = try await answer(query, by: asking(options))
+    return Reply(reply.staleValue, origin: reply.origin)
   }
 
   public func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions)
     async throws(QuartetError) -> StaleReply<ReadResult.Value>
   {
     try shared.requireKeys()
-    return try await answer(query) { (query) async throws(QuartetError) in
-      try await store.readStale(query, within: bound, options: options)
-    }
+    return try await answer(query, by: asking(options, within: bound))
   }
 
-  private func asking(_ options: ReadOptions) -> ReadFunction {
+  private func asking(_ options: ReadOptions, within bound: StaleBound? = nil) -> ReadFunction {
     { (query) async throws(QuartetError) in
-      if let absence { return try await absence.read(query, from: store, options: options) }
-      let reply = try await store.read(query, options: options)
-      return StaleReply(reply.value, origin: reply.origin, age: .zero)
+      try await context.send(query, to: nation, within: bound, isWatched: isWatched, options)
     }
   }
 
@@ -72,7 +62,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
     case (.range(let range), .range(var found)):
       let last = found.items.last?.key
       try opener.open(&found.items, of: range)
-      if !keepsBadRows, !opener.bad.isEmpty { found.items.removeAll(where: Self.isUndecryptableIndexRow) }
+      if !context.keepsBadRows, !opener.bad.isEmpty { found.items.removeAll(where: Self.isUndecryptableIndexRow) }
       if found.items.isEmpty, found.more, let last { next = range.continued(after: last, at: reply.revision) }
       reply.staleValue = .range(found)
     case (.rows(let keys, _), .range(var found)):
@@ -118,20 +108,20 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
           code: .wrongDataKeys, outcome: .notApplied, message: "\(message) (node \(reply.node))", node: reply.node)
       }
     }
-    for row in rows { report?(row) }
+    for row in rows { context.report(row) }
   }
 
   // MARK: Writing
 
   public func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
-    guard check == nil else {
+    guard context.label == nil, context.policies == nil, context.cache == nil else {
       throw QuartetError(
-        code: .unsupported, outcome: .notApplied, message: "a check may read stale data, so it must not write")
+        code: .unsupported, outcome: .notApplied, message: "a view that may be stale or partial is read-only")
     }
     let reading = ReadOptions(timeout: options.timeout)
     try await requireOwnFingerprint(reading)
     guard case .transaction(let transaction) = command else {
-      return try await store.write(command, options: options.writingReserved)
+      return try await context.send(command, to: nation, options.writingReserved)
     }
     let isGuarded =
       !cipher.hasKeys || transaction.compares.count == Limits.transactionOperationsMax
@@ -187,7 +177,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
   {
     var sent = cipher.encrypting(transaction)
     sent.compares += compares
-    var reply = try await store.write(.transaction(sent), options: options.writingReserved)
+    var reply = try await context.send(.transaction(sent), to: nation, options.writingReserved)
     guard case .transaction(var result) = reply.value else { return reply }
     var opener = ResponseDecryptor(cipher: cipher, nation: nation, node: reply.node)
     for (place, operation) in (result.succeeded ? sent.success : sent.failure).enumerated() {
@@ -208,10 +198,15 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
   }
 }
 
-extension EncryptedKeyspace: ChangeSource where Store: ChangeSource {
+extension EncryptedKeyspace {
   public func changes(_ query: ChangeQuery, options: ReadOptions) async throws(QuartetError) -> ChangeReply {
     try shared.requireKeys()
-    var reply = try await store.changes(query, options: options)
+    try context.requirePermission(for: .range(RangeQuery(range: query.range)), in: nation)
+    guard context.isStrict(in: nation), let source = context.rawStore(of: nation) as? any ChangeSource else {
+      throw QuartetError(
+        code: .unsupported, outcome: .notApplied, message: "this view of the keyspace cannot be watched")
+    }
+    var reply = try await source.changes(query, options: options)
     var opener = ResponseDecryptor(cipher: cipher, nation: nation, node: reply.origin.node)
     for rows in [\ChangePage.rows, \ChangePage.previous] where !query.keysOnly {
       for (place, row) in reply.page[keyPath: rows].enumerated() where row.value != nil {

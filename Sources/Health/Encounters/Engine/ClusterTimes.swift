@@ -1,4 +1,4 @@
-public import QuartetBase
+package import QuartetBase
 import QuartetClient
 import Synchronization
 
@@ -36,15 +36,11 @@ final class ClusterTimes: Sendable {
   }
 }
 
-extension EncounterStore {
-  /// Returns the cluster time, which governs claim expiry, queue order and response targets. Returns nil if the
-  /// keyspace reports none, in which case the caller's clock is used.
-  public func clusterTime(
-    of nation: Nation, timeout: Interval = .seconds(5)
-  ) async throws(EncounterError) -> Instant? {
+extension StoreContext {
+  package func clusterTime(of nation: Nation) async throws(EncounterError) -> Instant? {
     if times.now(of: nation) == nil {
       let reply = try await reading { () async throws(QuartetError) in
-        try await store(of: nation).get(Keys.indexKeys, options: ReadOptions(timeout: timeout))
+        try await store(of: nation).get(Keys.indexKeys, options: clock.reading)
       }
       times.learn(reply.origin, of: nation)
     }
@@ -56,10 +52,10 @@ extension EncounterStore {
   ///
   /// Returns nil if no node answers. Falling back to a local clock that runs fast would make other clients' requests
   /// look abandoned.
-  func now(orElse stated: Instant, of nation: Nation?, within clock: Deadline) async -> Instant? {
+  func now(orElse stated: Instant, of nation: Nation?) async -> Instant? {
     guard let nation else { return stated }
     do throws(EncounterError) {
-      return try await clusterTime(of: nation, timeout: clock.rest / 3) ?? stated
+      return try await within(clock.rest / 3).clusterTime(of: nation) ?? stated
     } catch {
       return nil
     }

@@ -1,12 +1,12 @@
 import QuartetBase
 import QuartetClient
 
-extension EncounterStore {
+extension StoreContext {
   /// Runs an operation, and reports its end to the client's hook if there is one.
   func reporting<Result>(
     _ name: String, in home: Nation?, _ operation: () async throws(EncounterError) -> Result
   ) async throws(EncounterError) -> Result {
-    guard Store.self == Keyspace.self, let reporter = (stores[0] as? Keyspace)?.reporter else {
+    guard let reporter = (rawStore(of: .england) as? Keyspace)?.reporter else {
       return try await operation()
     }
     reporter.unreported.begin()

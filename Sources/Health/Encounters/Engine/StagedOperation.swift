@@ -18,17 +18,17 @@ protocol StagedOperation<Result>: EncounterOperation {
 
   /// Returns the operation with the data that `decide` cannot look up. That data must be left out of `CodingKeys`, so that
   /// a retry counts as the same request although it finds other data. A minimal request skips this step.
-  func prepared<Store>(_ reader: CheckReader<Store>) async -> Self
+  func prepared(_ reader: CheckReader) async -> Self
 
   /// Refuses the request before the other steps run. The keys are not checked yet, so it must not search for patients.
-  func check<Store>(_ reader: CheckReader<Store>, _ request: Request) async throws(EncounterError)
+  func check(_ reader: CheckReader, _ request: Request) async throws(EncounterError)
 
   /// Looks up warnings while `decide` runs. They are stored in the request record.
-  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)?
+  func advice(_ reader: CheckReader) async -> (any Advice)?
 
   /// Runs once just before the first attempt to commit, and once more after the request has succeeded. Its warnings are
   /// not stored.
-  func accompany<Store>(_ decision: DecisionView, isCommitted: Bool, _ reader: CheckReader<Store>) async
+  func accompany(_ decision: DecisionView, isCommitted: Bool, _ reader: CheckReader) async
     -> [EncounterWarning]
 
   /// Returns what to try after `error`, so that an optional write does not block the main one. Each fallback must do
@@ -36,10 +36,10 @@ protocol StagedOperation<Result>: EncounterOperation {
   func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)?
 
   /// Runs after the commit, and again on each repeat of the request. It reports a failure as a warning.
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Result>) async
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<Result>) async
 
   /// Runs instead if the request fails and has no fallback. Returns the request if it should be tried again.
-  func recover<Store>(from error: EncounterError, of request: Request, _ reader: CheckReader<Store>) async -> Request?
+  func recover(from error: EncounterError, of request: Request, _ reader: CheckReader) async -> Request?
 }
 
 extension StagedOperation {
@@ -47,15 +47,15 @@ extension StagedOperation {
   var recorded: R4.Patient? { nil }
   var amended: ResourceID? { nil }
 
-  func prepared<Store>(_ reader: CheckReader<Store>) async -> Self { self }
-  func check<Store>(_ reader: CheckReader<Store>, _ request: Request) async throws(EncounterError) {}
-  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? { nil }
+  func prepared(_ reader: CheckReader) async -> Self { self }
+  func check(_ reader: CheckReader, _ request: Request) async throws(EncounterError) {}
+  func advice(_ reader: CheckReader) async -> (any Advice)? { nil }
   func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? { nil }
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Result>) async {}
-  func recover<Store>(from error: EncounterError, of request: Request, _ reader: CheckReader<Store>) async -> Request? {
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<Result>) async {}
+  func recover(from error: EncounterError, of request: Request, _ reader: CheckReader) async -> Request? {
     nil
   }
-  func accompany<Store>(_ decision: DecisionView, isCommitted: Bool, _ reader: CheckReader<Store>) async
+  func accompany(_ decision: DecisionView, isCommitted: Bool, _ reader: CheckReader) async
     -> [EncounterWarning]
   { [] }
 

@@ -176,14 +176,16 @@ package struct UndoneOperation {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Returns an `undone` error if any reachable nation records that a restore has undone this request.
   ///
   /// A client that looks up a task before retrying a request would otherwise only see that the task is missing.
-  package func undoneRefusal(of request: Identifier, timeout: Interval) async -> EncounterError? {
+  package func undoneRefusal(of request: Identifier) async -> EncounterError? {
     for nation in Nation.allCases {
       let options = ReadOptions(timeout: timeout / 4)
-      guard let row = try? await store(of: nation).get(Keys.request(request), options: options).value else { continue }
+      guard
+        let row = await unlessFailed({ try await store(of: nation).get(Keys.request(request), options: options).value })
+      else { continue }
       let record = RequestRecord(row.value?.bytes ?? [], request: request, home: nation)
       if let revision = record?.undone { return .undone(at: revision) }
     }

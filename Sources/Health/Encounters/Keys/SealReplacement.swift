@@ -2,21 +2,20 @@ package import QuartetBase
 import QuartetClient
 import QuartetModel
 
-extension EncounterStore {
+extension StoreContext {
   private static var sampleSize: Int { 16 }
 
   /// Overwrites a nation's wrong key fingerprint (its "seal") with that of this client's index keys.
   /// - Parameter isForced: proceed even if the nation's patients were indexed with other keys.
   /// - Returns: false if the nation already had this fingerprint.
-  package func replaceSeal(of nation: Nation, isForced: Bool, timeout: Interval) async throws -> Bool {
-    let clock = Deadline(timeout)
-    let row = try await sealRow(of: nation, clock)
+  package func replaceSeal(of nation: Nation, isForced: Bool) async throws -> Bool {
+    let row = try await sealRow(of: nation)
     if row?.value?.bytes == secrets.seal { return false }
 
-    try await requireRecordsStayReadable(in: nation, clock)
+    try await requireRecordsStayReadable(in: nation)
     // Check for signs that the stored fingerprint is correct. Replacing it by mistake would stop all operations in the
     // nation.
-    if !isForced, try await hasPatientsOfOtherKeys(nation, clock) {
+    if !isForced, try await hasPatientsOfOtherKeys(nation) {
       throw EncounterError(
         .wrongIndexKeys,
         "the key fingerprint was not replaced, "
@@ -24,7 +23,7 @@ extension EncounterStore {
           + "If your keys are right, and those patients were stored with the wrong keys, add --force")
     }
 
-    if !isForced, let present = row?.value?.bytes, let twin = await twin(of: nation, sealed: present, clock) {
+    if !isForced, let present = row?.value?.bytes, let twin = await twin(of: nation, sealed: present) {
       throw EncounterError(
         .wrongIndexKeys,
         "the key fingerprint was not replaced, "
@@ -37,7 +36,7 @@ extension EncounterStore {
     // that would turn encryption off.
     let cipher = store(of: nation).cipher
     for other in Nation.allCases where other != nation && cipher.hasKeys {
-      _ = try? await sealRow(of: other, Deadline(clock.rest / 4))
+      await unlessFailed { try await within(clock.rest / 4).sealRow(of: other) }
       cipher.advance(to: secrets.data.place(ofKeyID: store(of: other).cipher.currentKeyID) ?? 0)
     }
     let options = WriteOptions(timeout: clock.rest)
@@ -49,8 +48,8 @@ extension EncounterStore {
 
   /// Throws if replacing the fingerprint would leave the nation's records unreadable. That is the case if they were
   /// stored in plaintext under the development keys, and this client's key file does not accept plaintext.
-  private func requireRecordsStayReadable(in nation: Nation, _ clock: Deadline) async throws {
-    let keyspace: Store = rawStore(of: nation)
+  private func requireRecordsStayReadable(in nation: Nation) async throws {
+    let keyspace = rawStore(of: nation)
     guard let seal = try await keyspace.get(Keys.indexKeys, options: clock.reading).value?.value,
       IndexKeys.isDevelopmentSeal(seal, of: nation), !secrets.data.acceptsClear
     else { return }
@@ -66,10 +65,10 @@ extension EncounterStore {
   /// Looks for evidence that this client's keys are wrong, rather than the stored key fingerprint `present`. Returns
   /// another nation that stores the same fingerprint. Returns nil if there is none, or if another nation's fingerprint
   /// matches this client's keys. Unreachable nations are ignored.
-  private func twin(of nation: Nation, sealed present: [UInt8], _ clock: Deadline) async -> Nation? {
+  private func twin(of nation: Nation, sealed present: [UInt8]) async -> Nation? {
     var twin: Nation?
     for other in Nation.allCases where other != nation {
-      let seal = try? await sealRow(of: other, Deadline(clock.rest / 4))?.value?.bytes
+      let seal = await unlessFailed { try await within(clock.rest / 4).sealRow(of: other)?.value?.bytes }
       if seal == secrets.seal { return nil }
       if seal == present { twin = twin ?? other }
     }
@@ -78,16 +77,16 @@ extension EncounterStore {
 
   /// Samples the hashed patient indexes. Returns true if it finds patients, but this client's index keys reproduce none
   /// of their index rows.
-  private func hasPatientsOfOtherKeys(_ nation: Nation, _ clock: Deadline) async throws(EncounterError) -> Bool {
+  private func hasPatientsOfOtherKeys(_ nation: Nation) async throws(EncounterError) -> Bool {
     var sample: [(key: Key, patient: ResourceID)] = []
     for range in Keys.patientsByHashes {
-      try await scan(range, of: nation, clock.rest, limit: Self.sampleSize) { row in
+      try await scan(range, of: nation, limit: Self.sampleSize) { row in
         guard let patient = row.key.lastPart.flatMap({ ResourceID($0, at: nation) }) else { return }
         sample.append((row.key, patient))
       }
     }
 
-    let patients = try await bodies(R4.Patient.type, sample.map(\.patient), near: nation, clock)
+    let patients = try await bodies(R4.Patient.type, sample.map(\.patient), near: nation)
     let index = IndexEntries(home: nation, secrets: secrets)
     for (key, patient) in sample {
       guard let body = patients[patient] else { continue }

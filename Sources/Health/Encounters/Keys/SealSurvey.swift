@@ -12,13 +12,13 @@ package struct SealSurvey: Sendable {
   package var doubtful: [Nation] { silent + mismatches.map(\.nation) }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Compares the key fingerprints of all four nations with this client's index keys.
   ///
   /// - Throws: if no nation answers.
-  package func surveySeals(timeout: Interval) async throws(EncounterError) -> SealSurvey {
+  package func surveySeals() async throws(EncounterError) -> SealSurvey {
     let answers = try await everywhereInReach { (store) async throws(QuartetError) in
-      try await store.get(Keys.indexKeys, options: ReadOptions(timeout: timeout))
+      try await store.get(Keys.indexKeys, options: clock.reading)
     }
     var survey = SealSurvey(silent: answers.silent.map(\.nation))
     // A correct fingerprint never changes, so a stale read that matches is good enough.
@@ -37,12 +37,12 @@ extension EncounterStore {
 
   /// Returns the error that operations in this nation would get because of a key fingerprint mismatch, or nil if there
   /// is none.
-  package func sealMismatch(in nation: Nation, timeout: Interval) async throws(EncounterError) -> EncounterError? {
-    guard let seal = try await sealRow(of: nation, Deadline(timeout))?.value?.bytes else { return nil }
+  package func sealMismatch(in nation: Nation) async throws(EncounterError) -> EncounterError? {
+    guard let seal = try await sealRow(of: nation)?.value?.bytes else { return nil }
     return seal == secrets.seal ? nil : .otherSeal(seal, in: nation)
   }
 
-  func sealRow(of nation: Nation, _ clock: Deadline) async throws(EncounterError) -> KeyValue? {
+  func sealRow(of nation: Nation) async throws(EncounterError) -> KeyValue? {
     try await reading { () async throws(QuartetError) in
       try await store(of: nation).get(Keys.indexKeys, options: clock.reading).value
     }

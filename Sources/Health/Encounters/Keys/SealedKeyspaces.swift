@@ -26,13 +26,13 @@ extension IndexKeys {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Binds every keyspace to this store's index keys.
   ///
   /// - Returns: the nations that had no seal before.
-  package func sealIndexKeys(timeout: Interval) async throws -> [Nation] {
+  package func sealIndexKeys() async throws -> [Nation] {
     // If one keyspace has other keys, none is sealed.
-    try await requireOwnKeys(timeout: timeout)
+    try await requireOwnKeys()
     let seal = Transaction(
       compares: [Compare(key: Keys.indexKeys, relation: .equal, target: .version(0))],
       success: secrets.sealing)
@@ -44,24 +44,24 @@ extension EncounterStore {
         newlySealed.append(nation)
         continue
       }
-      let row = try await keyspace.get(Keys.indexKeys, options: ReadOptions(timeout: timeout)).value
+      let row = try await keyspace.get(Keys.indexKeys, options: clock.reading).value
       guard row?.value?.bytes == secrets.seal else { throw EncounterError.otherSeal(row?.value?.bytes ?? [], in: nation) }
     }
     return newlySealed
   }
 
   /// Refuses to go on if any keyspace has the seal of other index keys.
-  package func requireOwnKeys(timeout: Interval) async throws(EncounterError) {
+  package func requireOwnKeys() async throws(EncounterError) {
     if sealed.areAll { return }
-    if let first = try await surveySeals(timeout: timeout).mismatches.first { throw first.error }
+    if let first = try await surveySeals().mismatches.first { throw first.error }
   }
 
   /// Prepares a search by hashed details. One nation's false seal must not stop the search in the others.
   ///
   /// - Throws: `wrongIndexKeys` if a keyspace has another seal, and none has that of these keys.
-  func surveyForSearch(timeout: Interval) async throws(EncounterError) -> SealSurvey {
+  func surveyForSearch() async throws(EncounterError) -> SealSurvey {
     if sealed.areAll { return SealSurvey() }
-    let survey = try await surveySeals(timeout: timeout)
+    let survey = try await surveySeals()
     if sealed.areNone, let first = survey.mismatches.first { throw first.error }
     return survey
   }

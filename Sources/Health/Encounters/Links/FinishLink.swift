@@ -28,7 +28,7 @@ public struct FinishLink: EncounterOperation {
 }
 
 extension FinishLink: StagedOperation {
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Written>) async {
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<Written>) async {
     var steps = RelinkFollowUp(reader, encounter: encounter, request: request)
     await steps.run()
     await steps.recheckPrescriptions()
@@ -38,7 +38,7 @@ extension FinishLink: StagedOperation {
 }
 
 extension LinkPatient: StagedOperation {
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Opened>) async {
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<Opened>) async {
     guard performed.takeCallToFinish() != nil else { return }
     var steps = RelinkFollowUp(reader, encounter: encounter, request: request)
     await steps.run()
@@ -53,7 +53,7 @@ extension MarkAttendance: StagedOperation {
     minimal(request, if: error.code == .unauthorised)
   }
 
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<VersionedID>)
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<VersionedID>)
     async
   {
     await reader.finishLink(after: &performed, request)
@@ -69,7 +69,7 @@ extension CheckReader {
     let calls = performed.pendingSteps.compactMap { if case .finishLink(let call, _, _) = $0 { call } else { nil } }
     guard let id = calls.first else { return }
     let located = await read(.previousPatient) { [home = performed.nation] in
-      try await $0.locate(R4.Encounter.type, id, near: home, timeout: $1.rest)
+      try await $0.locate(R4.Encounter.type, id, near: home)
     }
     guard let encounter = located.value else { return }
     // Try to update the call's other resources to the new patient, and ignore refusals, because this user may lack
@@ -80,12 +80,8 @@ extension CheckReader {
   }
 }
 
-extension EncounterStore {
-  /// Returns the relinked calls that still have a resource referring to the previous patient, or that could not be
-  /// checked. Repair each with ``FinishLink``. This scans all request records.
-  ///
-  /// - Parameter timeout: for each read.
-  public func unfinishedLinks(timeout: Interval = .seconds(10), progress: (Int) -> Void = { _ in })
+extension StoreContext {
+  package func unfinishedLinks(progress: (Int) -> Void = { _ in })
     async throws(EncounterError) -> [ResourceID]
   {
     var unfinished: [ResourceID] = []
@@ -95,12 +91,12 @@ extension EncounterStore {
       while true {
         let page = try await reading { () async throws(QuartetError) in
           try await store(of: nation).range(
-            RangeQuery(range: range, limit: 500), options: ReadOptions(timeout: timeout)
+            RangeQuery(range: range, limit: 500), options: clock.reading
           ).value
         }
         for record in page.items.compactMap(\.json) where record["operation"]?.string == LinkPatient.name {
           guard let call = record["encounter"]?.string.flatMap({ ResourceID($0, at: nation) }) else { continue }
-          if await isLinkUnfinished(of: call, Deadline(timeout)) { unfinished.append(call) }
+          if await isLinkUnfinished(of: call) { unfinished.append(call) }
         }
         count += page.items.count
         progress(count)
@@ -108,14 +104,14 @@ extension EncounterStore {
         range.start = last.key.successor
       }
     }
-    var seen: Set<RecordReader<Store>.Person> = []
+    var seen: Set<RecordReader.Person> = []
     return unfinished.filter { seen.insert(.init(id: $0, home: $0.home)).inserted }
   }
 
-  private func isLinkUnfinished(of encounter: ResourceID, _ clock: Deadline) async -> Bool {
-    let parts = await callParts(of: encounter, clock)
+  private func isLinkUnfinished(of encounter: ResourceID) async -> Bool {
+    let parts = await callParts(of: encounter)
     guard parts.unread.isEmpty, parts.silent.isEmpty else { return true }
-    return await zip(parts.read, standings(of: parts.read.map { ($0.json, $0.nation) }, clock)).contains {
+    return await zip(parts.read, standings(of: parts.read.map { ($0.json, $0.nation) })).contains {
       part, standing in
       standing.isMisleading || standing == .unknown || standing != .asNamed && part.isOpenOrder
     }

@@ -110,24 +110,26 @@ package struct PatientLinkRowCache: PatientLinkRows, Sendable {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Reads rows for a link lookup. Returns nil if the nation is unreachable or partitioned, because a stale read could
   /// miss a link.
-  func linkRows(_ keys: [Key], of nation: Nation, _ clock: Deadline) async -> [KeyValue?]? {
-    let answer = try? await unlessAway(nation) { (store) async throws(QuartetError) in
-      try await store.get(keys, options: ReadOptions(timeout: clock.rest / 2)).value
+  func linkRows(_ keys: [Key], of nation: Nation) async -> [KeyValue?]? {
+    let answer = await unlessFailed {
+      try await unlessAway(nation) { (store) async throws(QuartetError) in
+        try await store.get(keys, options: ReadOptions(timeout: clock.rest / 2)).value
+      }
     }
     return answer?.isAway == false ? answer?.value : nil
   }
 
-  func standings(of resources: [(json: JSONValue, nation: Nation)], _ clock: Deadline) async -> [PatientLinkStatus] {
+  func standings(of resources: [(json: JSONValue, nation: Nation)]) async -> [PatientLinkStatus] {
     var rows = PatientLinkRowCache()
-    return await rows.standings(of: resources) { await linkRows($1, of: $0, clock) }
+    return await rows.standings(of: resources) { await linkRows($1, of: $0) }
   }
 
-  func standings(ofOrders orders: [(json: JSONValue, nation: Nation)], _ clock: Deadline) async -> [OrderCallStatus] {
+  func standings(ofOrders orders: [(json: JSONValue, nation: Nation)]) async -> [OrderCallStatus] {
     var rows = PatientLinkRowCache()
-    let read: PatientLinkRowCache.Read = { await linkRows($1, of: $0, clock) }
+    let read: PatientLinkRowCache.Read = { await linkRows($1, of: $0) }
     return await rows.answer({ rows in orders.map { rows.standing(ofOrder: $0.json, in: $0.nation) } }, reading: read)
   }
 }

@@ -4,8 +4,8 @@ import QuartetJSON
 
 /// The work that follows linking a call to another patient: notifying pharmacies and clinics, and updating the call's
 /// resources. Each step is a separate transaction derived from stored state, so any client can resume the work.
-struct RelinkFollowUp<Store: KeyValueStore> {
-  let reader: CheckReader<Store>
+struct RelinkFollowUp {
+  let reader: CheckReader
   let encounter: ResourceID
   let request: Request
   private(set) var written: [VersionedID] = []
@@ -17,7 +17,7 @@ struct RelinkFollowUp<Store: KeyValueStore> {
 
   private static var stepsAtOnce: Int { 16 }
 
-  init(_ reader: CheckReader<Store>, encounter: ResourceID, request: Request) {
+  init(_ reader: CheckReader, encounter: ResourceID, request: Request) {
     self.reader = reader
     self.encounter = encounter
     self.request = request
@@ -27,7 +27,7 @@ struct RelinkFollowUp<Store: KeyValueStore> {
     guard let home = encounter.home else { return }
     let (reader, encounter) = (reader, encounter)
     let read: PatientLinkRowCache.Read = { nation, keys in
-      await reader.read(.previousPatient) { await $0.linkRows(keys, of: nation, $1) }.value ?? nil
+      await reader.read(.previousPatient) { await $0.linkRows(keys, of: nation) }.value ?? nil
     }
     var rows = PatientLinkRowCache()
     guard let links = await rows.answer({ $0.links(of: encounter, in: home) }, reading: read), rows.silent.isEmpty
@@ -128,7 +128,7 @@ struct RelinkFollowUp<Store: KeyValueStore> {
     }
     let unnamed: JSONValue = ["display": "the clinic that has the appointment's slot"]
     guard let order, let id = R4.Appointment(json: order.json)?.slot else { return unnamed }
-    let slots = await reader.read(.previousPatient) { try await $0.bodies(R4.Slot.type, [id], near: order.nation, $1) }
+    let slots = await reader.read(.previousPatient) { try await $0.bodies(R4.Slot.type, [id], near: order.nation) }
     guard let slot = slots.value?[id], let service = R4.Slot(json: slot)?.service else { return unnamed }
     return ["identifier": service]
   }
@@ -169,7 +169,7 @@ struct RelinkFollowUp<Store: KeyValueStore> {
   mutating func recheckPrescriptions() async {
     guard link != nil else { return }
     let now: CheckResult<Instant?> = await reader.read(.allergies) { [request, encounter] in
-      await $0.now(orElse: request.at, of: encounter.home, within: $1)
+      await $0.now(orElse: request.at, of: encounter.home)
     }
     let found = await reader.recheckPrescriptions(in: encounter, at: now.value.flatMap(\.self) ?? request.at)
     var isConcerned = [R4.MedicationRequest.type, R4.MedicationDispense.type, R4.AllergyIntolerance.type].contains(
@@ -180,8 +180,8 @@ struct RelinkFollowUp<Store: KeyValueStore> {
 
   /// Returns true if the Patient record created with the call has an allergy. Such an allergy need not refer to the
   /// encounter, so `parts` may lack it.
-  private func callerHasAllergy(in store: EncounterStore<Store>, _ clock: Deadline) async throws -> Bool {
-    var reader: RecordReader = RecordReader(store.without(parts.silent)) { clock.rest / 2 }
+  private func callerHasAllergy(in store: StoreContext) async throws -> Bool {
+    var reader: RecordReader = RecordReader(store.without(parts.silent).within(store.timeout / 2))
     let ranges: [KeyRange] = try await reader.callers(of: [encounter]).map {
       KeyRange(prefix: Key("\(Keys.filing($0))\(R4.AllergyIntolerance.type)/"))
     }
@@ -191,9 +191,9 @@ struct RelinkFollowUp<Store: KeyValueStore> {
   /// Warns of data that was probably meant for this call's patient, but remains on the previous patient's record.
   mutating func warnOfDataLeftBehind() async {
     guard let former = link?.formerSubject.referenced(R4.Patient.type) else { return }
-    let reader: CheckReader<Store> = reader
-    let result: CheckResult<Void> = await reader.read(.previousPatient) { store, clock in
-      try await warnOfDataLeftBehind(with: former, in: store.without(parts.silent), clock)
+    let reader: CheckReader = reader
+    let result: CheckResult<Void> = await reader.read(.previousPatient) { store in
+      try await warnOfDataLeftBehind(with: former, in: store.without(parts.silent))
     }
     if case .unread = result {
       warn(
@@ -203,14 +203,14 @@ struct RelinkFollowUp<Store: KeyValueStore> {
   }
 
   private mutating func warnOfDataLeftBehind(
-    with former: ResourceID, in store: EncounterStore<AnsweringKeyspace<Store>>, _ clock: Deadline
+    with former: ResourceID, in store: StoreContext
   ) async throws(EncounterError) {
-    var reader = RecordReader(store) { clock.rest }
+    var reader = RecordReader(store)
     guard let call = try await reader.find(R4.Encounter.type, encounter, near: nil),
       let resource = R4.Encounter(json: call.json)
     else { return }
     let (stranger, owner) = (try await reader.person(former, near: call.nation), try await reader.owner(of: call))
-    var left: Set<RecordReader<AnsweringKeyspace<Store>>.Person> = stranger == owner ? [] : [stranger]
+    var left: Set<RecordReader.Person> = stranger == owner ? [] : [stranger]
     for id in try await reader.callers(of: [encounter]) {
       guard let owner, let caller = try await reader.patient(id), caller.resource.isActive,
         let patient = try await reader.patient(owner.id, near: owner.home)
@@ -231,25 +231,25 @@ struct RelinkFollowUp<Store: KeyValueStore> {
       warn(
         "these documents or medication records remain on the previous patient's record: "
           + "ask their senders to correct any that belong to this call",
-        try await store.contextParts(of: encounter, filedUnder: record, clock))
-      try await warnOfWrites(to: record, since: resource.start ?? request.at, in: store, clock)
+        try await store.contextParts(of: encounter, filedUnder: record))
+      try await warnOfWrites(to: record, since: resource.start ?? request.at, in: store)
     }
   }
 
   /// Warns of what was added to or changed in `record` since the call began. Only a person can judge whether it was
   /// meant for the call's new patient.
   private mutating func warnOfWrites(
-    to record: ResourceID, since start: Instant, in store: EncounterStore<AnsweringKeyspace<Store>>, _ clock: Deadline
+    to record: ResourceID, since start: Instant, in store: StoreContext
   ) async throws(EncounterError) {
-    var search = try await RecordSearch(store, record, only: R4.AllergyIntolerance.type, scanning: []) { clock.rest }
+    var search = try await RecordSearch(store, record, only: R4.AllergyIntolerance.type, scanning: [])
     var names: [(String, ResourceID)] = [(R4.Patient.type, record)]
     for type in SaveResources.findingTypes {
       names += try await search.record(only: type).resources.map { ($0.type, $0.id) }
     }
     var added: [String] = []
     var changed: [String] = []
-    for version in try await store.current(names, timeout: clock.rest) where version.storedAt >= start {
-      let earlier = try await store.versions(Array(1..<version.name.version), upTo: version, timeout: clock.rest)
+    for version in try await store.current(names) where version.storedAt >= start {
+      let earlier = try await store.versions(Array(1..<version.name.version), upTo: version)
       if let before = earlier.last(where: { $0.storedAt < start }) {
         if before.json.withoutMergeMarks != version.json.withoutMergeMarks { changed.append(version.name.reference) }
       } else if version.name.type != R4.Patient.type, version.json.encounterReferred == nil,

@@ -65,15 +65,15 @@ extension ClaimMessage: StagedOperation {
   }
 
   /// Reads the items here, because a sender may lack permission to read them.
-  func prepared<Store>(_ reader: CheckReader<Store>) async -> ClaimMessage {
+  func prepared(_ reader: CheckReader) async -> ClaimMessage {
     guard let home else { return self }
     var prepared: ClaimMessage = self
-    let found = await reader.read(.sentItems) { (store, clock) -> [(ResourceID, Bool, Bool)] in
+    let found = await reader.read(.sentItems) { store -> [(ResourceID, Bool, Bool)] in
       guard
-        let claimed = try await store.bodies(R4.Communication.type, [message], near: home, clock)[message].flatMap(
+        let claimed = try await store.bodies(R4.Communication.type, [message], near: home)[message].flatMap(
           R4.Communication.init(json:)), claimed.topic == .issue, let call = claimed.encounter
       else { return [] }
-      let items = try await store.resources(R4.MedicationRequest.self, of: call, in: home, clock)
+      let items = try await store.resources(R4.MedicationRequest.self, of: call, in: home)
       let first: ResourceID? = claimed.json["about"]?[0]?.referenced(R4.MedicationRequest.type)
       guard let number = items.first(where: { $0.id == first })?.resource.group?.value else { return [] }
       let recipient: String? = claimed.json["recipient"]?[0]?.organisationCode
@@ -87,14 +87,16 @@ extension ClaimMessage: StagedOperation {
 
   /// Removes a message that must not be sent from the outbox. This takes a second transaction, since a refused request
   /// writes nothing. If it fails, the next claim tries again.
-  func recover<Store>(from error: EncounterError, of request: Request, _ reader: CheckReader<Store>) async -> Request? {
+  func recover(from error: EncounterError, of request: Request, _ reader: CheckReader) async -> Request? {
     guard error.rule == 17 || error.code == .invalidTransition && isCancelled else { return nil }
     let reason: String = error.rule == 17 ? "its encounter was entered in error" : "its prescription was cancelled"
-    _ = try? await reader.perform(GiveUpMessage(message, reason: reason), as: request.step("stop"))
+    await reader.unlessFailed {
+      try await reader.perform(GiveUpMessage(message, reason: reason), as: request.step("stop"))
+    }
     return nil
   }
 
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Claimed>) async {
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<Claimed>) async {
     let changed: [String] = items.filter { $0.isCancelled || $0.hasMoved }.map {
       "\(R4.MedicationRequest.type)/\($0.id)"
     }

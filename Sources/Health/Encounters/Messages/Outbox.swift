@@ -31,13 +31,11 @@ public struct MessageFound: Hashable, Sendable {
   public var due: Instant
 }
 
-extension EncounterStore {
-  /// Messages that are due before `instant`, soonest first.
-  public func outbox(
-    _ channel: OutboxChannel, of nation: Nation, before instant: Instant, limit: Int = .max,
-    timeout: Interval = .seconds(5)
+extension StoreContext {
+  package func outbox(
+    _ channel: OutboxChannel, of nation: Nation, before instant: Instant, limit: Int = .max
   ) async throws(EncounterError) -> [MessageFound] {
-    try await list(MessageFound.self, Keys.outbox(channel, before: instant), of: nation, timeout, limit: limit).map(
+    try await list(MessageFound.self, Keys.outbox(channel, before: instant), of: nation, limit: limit).map(
       \.item)
   }
 }

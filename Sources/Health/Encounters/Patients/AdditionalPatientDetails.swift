@@ -1,4 +1,4 @@
-package import QuartetBase
+import QuartetBase
 package import QuartetJSON
 import QuartetModel
 
@@ -138,20 +138,20 @@ package struct AdditionalPatientDetails: Hashable, Sendable, Encodable {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Returns true if adding the details would write anything, so that a repeated conditional create can stay a read.
-  package func isNews(_ details: AdditionalPatientDetails, beside record: JSONValue, isStale: Bool, timeout: Interval)
+  package func isNews(_ details: AdditionalPatientDetails, beside record: JSONValue, isStale: Bool)
     async throws(EncounterError) -> Bool
   {
     guard let stated = R4.Patient(json: StoredContent(details.patient).json), let stored = R4.Patient(json: record),
       let source = details.source, let home = details.record.home
     else { return false }
     var changed: R4.Patient = stored
-    let others: [JSONMember] = changed.add(stated.facts, of: stated, at: clock())
+    let others: [JSONMember] = changed.add(stated.facts, of: stated, at: localTime())
     guard changed == stored, isStale || others.isEmpty else { return true }
     guard !isStale else { return false }
     let key: Key = secrets.keyOfLastStated(of: details.record, by: source)
-    let row: KeyValue? = try await RecordReader(self) { timeout }.rows([key], of: home)[0]
+    let row: KeyValue? = try await RecordReader(self).rows([key], of: home)[0]
     let repeated: [String] = row?.json.map { LastStatement($0).facts } ?? []
     return repeated != stated.facts.map(stated.digest)
   }

@@ -170,28 +170,27 @@ extension DecisionView {
 }
 
 extension MergePatients: CrossingOperation {
-  func run<Store>(in store: EncounterStore<Store>, as request: Request) async throws(EncounterError)
+  func run(in store: StoreContext, as request: Request) async throws(EncounterError)
     -> Performed<VersionedID>
   {
     let clock = Deadline(request.deadline)
     var located = self
-    located.duplicate = try await store.locate(R4.Patient.type, duplicate, for: request, within: clock)
-    located.survivor = try await store.locate(R4.Patient.type, survivor, for: request, within: clock)
+    located.duplicate = try await store.within(clock).locate(R4.Patient.type, duplicate, for: request)
+    located.survivor = try await store.within(clock).locate(R4.Patient.type, survivor, for: request)
     guard let home = located.home, located.survivor.home != home else {
       return try await store.performUnreported(located, as: request.within(clock))
     }
-    let done = try await store.cross(
-      .record(located.duplicate, into: located.survivor), R4.Patient.self, located.duplicate, as: request, within: clock
-    )
+    let done = try await store.within(clock).cross(
+      .record(located.duplicate, into: located.survivor), R4.Patient.self, located.duplicate, as: request)
     let performed = Performed(done.ended, nation: home, revision: done.revision, isRepeat: done.isRepeat)
     return store.noting(performed.warning(done.warnings), request)
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// The same as ``perform(_:as:)``.
   @discardableResult
-  public func merge(_ merging: MergePatients, as request: Request) async throws(EncounterError)
+  package func merge(_ merging: MergePatients, as request: Request) async throws(EncounterError)
     -> Performed<VersionedID>
   {
     try await perform(merging, as: request)
@@ -203,7 +202,7 @@ extension EncounterStore {
   package func completeMerge(
     of duplicate: ResourceID, into survivor: ResourceID, as request: Request
   ) async throws(EncounterError) -> [EncounterWarning] {
-    var reader = RecordReader(self) { request.deadline }
+    var reader = RecordReader(allowingEachRead(request.deadline))
     func left(_ reason: String) -> [EncounterWarning] {
       let about = [duplicate, survivor].map { "\(R4.Patient.type)/\($0)" }
       return [EncounterWarning(.contradiction, "the records are not merged: \(reason)", about: about)]
@@ -219,7 +218,7 @@ extension EncounterStore {
       let isNews = !staying.replaces(duplicate)
       // Update the survivor if it lacks the link back to the duplicate (`isNews`). Also update it if it lacks the
       // duplicate's alerts, but only if it has never been edited, because an edit may have removed an alert on purpose.
-      let isUnchanged = try await read(R4.Patient.self, new.id, timeout: request.deadline).version == 1
+      let isUnchanged = try await within(request.deadline).read(R4.Patient.self, new.id).version == 1
       guard isNews || isUnchanged && !staying.takeAlerts(from: old.resource).isEmpty else {
         return doubt.map { [$0] } ?? []
       }

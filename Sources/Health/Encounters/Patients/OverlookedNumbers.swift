@@ -42,18 +42,18 @@ extension CheckReader {
     let own = operation.amended ?? ResourceID(home: home, request: request.id, role: "patient")
     var warnings: [EncounterWarning] = []
     for (number, isVerified) in patient.numbers {
-      guard let found = await read(.sharedNumber, { try await $0.findPatients(number, timeout: $1.rest / 2) }).value
+      guard let found = await read(.sharedNumber, { try await $0.within($0.timeout / 2).findPatients(number) }).value
       else {
         continue
       }
-      if isVerified { await write { await $0.releaseIfFormerNumber(number, found, timeout: request.deadline / 4) } }
+      if isVerified { await write { await $0.within(request.deadline / 4).releaseIfFormerNumber(number, found) } }
       let others = found.patients.filter { $0.patient != own && !$0.alerts.contains(.merged) }
       guard !others.isEmpty else { continue }
       warnings.append(.sharedNumber(of: PersonIdentity(patient: patient.json), with: others))
       warnings += others.flatMap { EncounterWarning.of($0.alerts, inLookalike: $0.patient) }
       guard isVerified, !found.patients.contains(where: { $0.patient == own && $0.isVerified }),
         let holder = others.first(where: { $0.isVerified && !$0.alerts.contains(.inactive) })?.patient,
-        case .found(nil) = await read(.sharedNumber, { try await $0.claimant(of: number, $1) })
+        case .found(nil) = await read(.sharedNumber, { try await $0.claimant(of: number) })
       else { continue }
       throw .taken(10, by: "\(R4.Patient.type)/\(holder)", in: holder.home ?? home)
     }
@@ -61,14 +61,14 @@ extension CheckReader {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Releases the claim on a national number if the record that holds the claim has marked the number as old. Errors
   /// are ignored: the claim then remains, and registering the number for its new owner is refused.
-  func releaseIfFormerNumber(_ number: PatientNumber, _ found: PatientsFound, timeout: Interval) async {
-    guard !found.formerHolders.isEmpty, let owner = try? await claimant(of: number, Deadline(timeout)),
+  func releaseIfFormerNumber(_ number: PatientNumber, _ found: PatientsFound) async {
+    guard !found.formerHolders.isEmpty, let owner = await unlessFailed({ try await claimant(of: number) }),
       found.formerHolders.contains(owner)
     else { return }
-    _ = try? await releaseClaim(on: number, timeout: timeout)
+    await unlessFailed { try await allowingEachRead(timeout).releaseClaim(on: number) }
   }
 }
 

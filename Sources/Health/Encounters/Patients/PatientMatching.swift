@@ -1,4 +1,4 @@
-public import QuartetBase
+import QuartetBase
 import QuartetIdentifiers
 import QuartetJSON
 
@@ -16,18 +16,15 @@ extension PatientsFound.Match {
   }
 }
 
-extension EncounterStore {
-  /// Finds the people who have one of a patient's national numbers, or who match in at least three of the five
-  /// demographic fields. The best match comes first.
-  public func match(_ patient: R4.Patient, timeout: Interval = .seconds(5)) async throws(EncounterError)
+extension StoreContext {
+  package func match(_ patient: R4.Patient) async throws(EncounterError)
     -> PatientsFound
   {
-    let deadline = Deadline(timeout)
-    let person = PersonIdentity(patient: patient.json, at: clock())
+    let person = PersonIdentity(patient: patient.json, at: localTime())
     var found = PatientsFound(patients: [], revisions: [])
     if person.numbers.isEmpty || PatientSearch(patient.demographics.spelled, secrets).isPossible {
       do {
-        found = try await matchPatients(patient.demographics, timeout: deadline.rest / (person.numbers.isEmpty ? 1 : 2))
+        found = try await within(clock.rest / (person.numbers.isEmpty ? 1 : 2)).matchPatients(patient.demographics)
       } catch {
         // If the demographic search failed because a nation is unreachable, carry on with the search by national number
         // below, which reports unreachable nations itself. Without a number to search by, rethrow.
@@ -35,12 +32,12 @@ extension EncounterStore {
       }
     }
     for number in person.numbers {
-      let holders = try await findPatients(number, timeout: deadline.rest)
+      let holders = try await findPatients(number)
       found.silent += holders.silent.filter { !found.silent.contains($0) }
       if found.revisions.isEmpty { found.revisions = holders.revisions }
-      for (id, identity) in try await people(among: holders, timeout: deadline.rest) where identity.isActive {
+      for (id, identity) in try await people(among: holders) where identity.isActive {
         let known = found.patients.first { $0.patient == id && $0.patient.home == id.home }
-        var reader = RecordReader(self) { deadline.rest }
+        var reader = RecordReader(self)
         reader.takesLastKnown = id.home.map(holders.silent.contains) ?? false
         guard let record = try await reader.patient(id)?.resource else { continue }
         var match = PatientsFound.Match(
@@ -57,21 +54,22 @@ extension EncounterStore {
   }
 
   /// Follows the merges of the records that were found, and returns each person once, with the surviving record's id.
-  package func people(among found: PatientsFound, timeout: Interval) async throws(EncounterError)
+  package func people(among found: PatientsFound) async throws(EncounterError)
     -> [(id: ResourceID, identity: PersonIdentity)]
   {
-    let deadline = Deadline(timeout)
-    var reader = RecordReader(self) { deadline.rest }
+    var reader = RecordReader(self)
     reader.takesLastKnown = !found.silent.isEmpty
     return try await reader.people(found).map { ($0.id, $0.identity) }
   }
 
   /// Rewords a duplicate-number error if the record that has the number seems to be another person's. The default
   /// message advises using that record, which would then be wrong.
-  func explaining(_ refusal: EncounterError, of patient: R4.Patient, _ clock: Deadline) async -> EncounterError {
+  func explaining(_ refusal: EncounterError, of patient: R4.Patient) async -> EncounterError {
     guard refusal.code == .duplicate, refusal.rule == 10,
       let holder = refusal.about.first.flatMap({ LocalReference($0) }),
-      let record = try? await read(R4.Patient.self, holder.id, timeout: min(clock.rest, .seconds(1)))
+      let record = await unlessFailed({
+        try await within(min(clock.rest, .seconds(1))).read(R4.Patient.self, holder.id)
+      })
     else { return refusal }
     let differences = PersonIdentity(patient: patient.json).contradictions(
       withEarlier: PersonIdentity(patient: record.resource.json))

@@ -1,5 +1,5 @@
 public import QuartetBase
-public import QuartetIdentifiers
+package import QuartetIdentifiers
 import QuartetJSON
 import QuartetModel
 import QuartetClient
@@ -37,15 +37,9 @@ public struct PatientsFound: Hashable, Sendable {
   }
 }
 
-extension EncounterStore {
-  /// Who has a number, in whichever nation the record is at home: four keyspaces are read at once.
-  ///
-  /// - Throws: `unavailable` when nobody was found and a keyspace did not answer.
-  public func findPatients(
-    _ number: PatientNumber, timeout: Interval = .seconds(5)
-  ) async throws(EncounterError) -> PatientsFound {
-    let clock = Deadline(timeout)
-    let seals = try await surveyForSearch(timeout: Self.patience(of: clock))
+extension StoreContext {
+  package func findPatients(_ number: PatientNumber) async throws(EncounterError) -> PatientsFound {
+    let seals = try await within(Self.patience(of: clock)).surveyForSearch()
     let code = secrets.code(of: number)
     let patience = Self.patience(of: clock)
     let answers = try await everywhereInReach { (store) async throws(QuartetError) in
@@ -63,7 +57,7 @@ extension EncounterStore {
           reportDamage(key, of: nation)
           continue
         }
-        let current = record.numbers(at: self.clock()).filter { $0.number == number }
+        let current = record.numbers(at: self.localTime()).filter { $0.number == number }
         if current.isEmpty {
           found.formerHolders.append(patient)
         } else {
@@ -78,22 +72,17 @@ extension EncounterStore {
     return found
   }
 
-  /// The active record that stands for a verified number, as its registry tells; nil when there is none. Of records that were merged
-  /// it is the one that stayed.
-  public func holder(
-    of number: PatientNumber, timeout: Interval = .seconds(5)
-  ) async throws(EncounterError) -> ResourceID? {
-    let clock = Deadline(timeout)
-    guard let owner = try await claimant(of: number, clock) else { return nil }
-    var reader = RecordReader(self) { clock.rest }
+  package func holder(of number: PatientNumber) async throws(EncounterError) -> ResourceID? {
+    guard let owner = try await claimant(of: number) else { return nil }
+    var reader = RecordReader(self)
     guard let record = try await reader.patient(owner) else { return nil }
-    guard record.resource.numbers(at: self.clock()).contains(where: { $0.number == number }) else { return nil }
+    guard record.resource.numbers(at: self.localTime()).contains(where: { $0.number == number }) else { return nil }
     let person = try await reader.person(of: record)
     return person.resource.isActive ? person.id : nil
   }
 
   /// The record for which a number is registered.
-  func claimant(of number: PatientNumber, _ clock: Deadline) async throws(EncounterError) -> ResourceID? {
+  func claimant(of number: PatientNumber) async throws(EncounterError) -> ResourceID? {
     let row = try await reading { () async throws(QuartetError) in
       try await store(of: number.scheme.registry).get(Keys.claim(ofNumber: secrets.code(of: number)), options: clock.reading)
     }
@@ -104,7 +93,7 @@ extension EncounterStore {
   }
 
   private static func patients(
-    _ ids: [String], in store: EncryptedKeyspace<Store>, _ clock: Deadline
+    _ ids: [String], in store: EncryptedKeyspace, _ clock: Deadline
   ) async throws(QuartetError) -> [String: R4.Patient] {
     let ids = ids.compactMap { ResourceID($0) }
     guard !ids.isEmpty else { return [:] }
@@ -118,10 +107,7 @@ extension EncounterStore {
   /// One keyspace that is silent must leave time to tell what the others know.
   private static func patience(of clock: Deadline) -> Interval { clock.rest / 2 }
 
-  /// Who agrees in at least three of the five demographics, best first.
-  public func matchPatients(
-    _ demographics: Demographics, timeout: Interval = .seconds(5)
-  ) async throws(EncounterError) -> PatientsFound {
+  package func matchPatients(_ demographics: Demographics) async throws(EncounterError) -> PatientsFound {
     if let date = demographics.birthDate, !date.isEmpty, BirthDateText.iso(date) == nil {
       throw .invalid("demographics.birthDate", "the date of birth is not valid: write it as 1961-04-12")
     }
@@ -129,8 +115,7 @@ extension EncounterStore {
     guard search.isPossible else {
       throw .invalid("demographics", "give at least three of given name, family name, date of birth, gender and postcode")
     }
-    let clock = Deadline(timeout)
-    let seals = try await surveyForSearch(timeout: Self.patience(of: clock))
+    let seals = try await within(Self.patience(of: clock)).surveyForSearch()
     let patience = Deadline(Self.patience(of: clock))
     let answers = try await everywhereInReach { (store) async throws(QuartetError) in
       let (agreements, revision) = try await search.run(in: store, within: patience)
@@ -160,16 +145,12 @@ extension EncounterStore {
     return found
   }
 
-  /// Says whether a caller would count as a repeat caller, without opening anything.
-  public func checkRepeatCaller(
-    _ patient: ResourceID, at: Instant, timeout: Interval = .seconds(5)
-  ) async throws(EncounterError) -> RepeatCaller {
-    let clock = Deadline(timeout)
-    let found = try await read(R4.Patient.self, patient, timeout: clock.rest)
+  package func checkRepeatCaller(_ patient: ResourceID, at: Instant) async throws(EncounterError) -> RepeatCaller {
+    let found = try await read(R4.Patient.self, patient)
     let number = found.resource.numbers.first { $0.isVerified }?.number
     let person = found.resource.spelled
     var marks = CallerMarks(number: number, person, of: CallerMarks.name(found.id, at: found.nation), secrets)
-    let (records, unheard) = await merged(into: found, clock)
+    let (records, unheard) = await merged(into: found)
     marks.merged = records.names
     var tally = CallTally(
       marks: marks, Likeness(person, secrets), call: nil, windowStart: at.adding(seconds: -RepeatCaller.windowSeconds))
@@ -177,7 +158,7 @@ extension EncounterStore {
     for nation in unheard { tally.missed(nation) }
     for nation in Nation.allCases {
       let patience = min(clock.rest, .seconds(1))
-      guard let rows = try? await store(of: nation).get(keys, options: ReadOptions(timeout: patience)) else {
+      guard let rows = await unlessFailed({ try await store(of: nation).get(keys, options: ReadOptions(timeout: patience)) }) else {
         tally.missed(nation)
         continue
       }
@@ -190,9 +171,7 @@ extension EncounterStore {
   }
 
   /// The records that were merged into one. A silent nation is not waited for.
-  private func merged(
-    into patient: Found<R4.Patient>, _ clock: Deadline
-  ) async -> (records: MergedRecords, unheard: [Nation]) {
+  private func merged(into patient: Found<R4.Patient>) async -> (records: MergedRecords, unheard: [Nation]) {
     var unheard: [Nation] = []
     var records = MergedRecords(into: patient.resource, patient.id)
     while !records.unread.isEmpty {
@@ -202,7 +181,7 @@ extension EncounterStore {
         for (place, claimed) in unread.enumerated() {
           group.addTask {
             let key = Keys.body(R4.Patient.type, claimed.id)
-            guard let reply = try? await store(of: claimed.nation).get(key, options: options) else { return (place, .silent) }
+            guard let reply = await unlessFailed({ try await store(of: claimed.nation).get(key, options: options) }) else { return (place, .silent) }
             return (place, .record(reply.value?.json.flatMap { R4.Patient(json: $0) }))
           }
         }
@@ -216,9 +195,9 @@ extension EncounterStore {
 
   /// Nations where an id means another resource: imported ids are not told apart by nation, and a reference means the own
   /// nation's where there is one.
-  package func namesakes(of id: ResourceID, _ type: String, timeout: Interval) async throws(EncounterError) -> [Nation] {
+  package func namesakes(of id: ResourceID, _ type: String) async throws(EncounterError) -> [Nation] {
     guard !id.isMadeHere else { return [] }
-    let (homes, silent) = try await homes(of: type, id, timeout: timeout)
+    let (homes, silent) = try await homes(of: type, id)
     if let first = silent.first { throw first.error }
     guard let home = id.home ?? (homes.count == 1 ? homes.first : nil) else {
       guard homes.isEmpty else { throw .ambiguous(type, id, homes) }

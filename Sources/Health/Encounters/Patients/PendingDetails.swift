@@ -66,18 +66,18 @@ struct FinishPatientCopy: EncounterOperation {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Copies the details that wait in `nation` to their patients' records, the oldest first. Any number of processes may
   /// do so at once, because each step's request id derives from its row.
   ///
   /// - Parameter patient: nil for all patients.
   /// - Returns: how many rows were copied, and the errors that left others waiting.
-  package func copyPendingDetails(in nation: Nation, of patient: ResourceID? = nil, by agent: Agent, timeout: Interval)
+  package func copyPendingDetails(in nation: Nation, of patient: ResourceID? = nil, by agent: Agent)
     async -> (copied: Int, failures: [EncounterError])
   {
     var rows: [PendingDetails] = []
     do throws(EncounterError) {
-      try await scan(Keys.pendingDetails(of: patient), of: nation, timeout) { row in
+      try await scan(Keys.pendingDetails(of: patient), of: nation) { row in
         if let pending = PendingDetails(row, in: nation) { rows.append(pending) }
       }
     } catch { return (0, [error]) }
@@ -86,7 +86,7 @@ extension EncounterStore {
     var unreachable: Set<Nation?> = []
     for pending in rows where !unreachable.contains(pending.details.record.home) {
       do throws(EncounterError) {
-        try await copy(pending, from: nation, by: agent, Deadline(timeout))
+        try await within(timeout).copy(pending, from: nation, by: agent)
         copied += 1
       } catch {
         failures.append(error)
@@ -96,27 +96,28 @@ extension EncounterStore {
     return (copied, failures)
   }
 
-  private func copy(_ pending: PendingDetails, from nation: Nation, by agent: Agent, _ deadline: Deadline)
+  private func copy(_ pending: PendingDetails, from nation: Nation, by agent: Agent)
     async throws(EncounterError)
   {
     let digest: Digest = Digest(of: pending.key.bytes)
-    var request: Request = Request(Identifier(high: digest.word0, low: digest.word1), by: agent, at: clock())
+    var request: Request = Request(Identifier(high: digest.word0, low: digest.word1), by: agent, at: localTime())
     request.replacesUndone = true
     var adding: StoreResources = StoreResources(at: pending.details.record.home ?? nation, [])
     adding.additions = [pending.details]
-    _ = try await performUnreported(adding, as: request.step("copy").within(deadline))
+    _ = try await performUnreported(adding, as: request.step("copy").within(clock))
     let finishing: FinishPatientCopy = FinishPatientCopy(
       nation: nation, key: pending.key.bytes, calls: pending.calls, patient: pending.details.patient)
-    _ = try await performUnreported(finishing, as: request.step("finish").within(deadline))
+    _ = try await performUnreported(finishing, as: request.step("finish").within(clock))
   }
 
   /// Does a request's steps ``PendingStep/copyDetails(patient:)``. It waits only briefly for the other nation, because
   /// the call shows the details meanwhile.
-  func copyDetails<Result>(after performed: inout Performed<Result>, _ request: Request, _ deadline: Deadline) async {
+  func copyDetails<Result>(after performed: inout Performed<Result>, _ request: Request) async {
     for case .copyDetails(let patient) in performed.pendingSteps {
-      let patience: Interval = min(deadline.rest / 2, .seconds(1))
+      let patience: Interval = min(clock.rest / 2, .seconds(1))
       guard let home = patient.home, await !isAway(home, before: patience),
-        await copyPendingDetails(in: performed.nation, of: patient, by: request.agent, timeout: patience).failures
+        await allowingEachRead(patience).copyPendingDetails(in: performed.nation, of: patient, by: request.agent)
+          .failures
           .isEmpty
       else { continue }
       performed.complete(.copyDetails(patient: patient))

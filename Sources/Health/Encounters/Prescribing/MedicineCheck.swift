@@ -76,12 +76,12 @@ struct MedicineCheck {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Returns the warnings for a listed item about the summary's allergies.
   func allergyWarnings(
-    for item: MedicineCheck.MedicineItem, _ summary: SafetySummary, near home: Nation, _ clock: Deadline
+    for item: MedicineCheck.MedicineItem, _ summary: SafetySummary, near home: Nation
   ) async -> [EncounterWarning] {
-    let reader: CheckReader<Store> = CheckReader(self, home: home, clock)
+    let reader: CheckReader = CheckReader(self, home: home, clock)
     let check: MedicineCheck = await reader.medicineCheck(of: [item], summary, near: home)
     var warnings: [EncounterWarning] = check.warnings(of: summary.activeAllergies)
     warnings.append(gaps: reader.gaps)
@@ -95,12 +95,12 @@ extension CheckReader {
     -> MedicineCheck
   {
     let now: Instant =
-      await read(.medicines) { await $0.now(orElse: $0.clock(), of: home, within: $1) ?? $0.clock() }.value ?? .now
+      await read(.medicines) { await $0.now(orElse: $0.localTime(), of: home) ?? $0.localTime() }.value ?? .now
     let current: [MedicineCheck.MedicineItem] = found.items.map {
       MedicineCheck.MedicineItem(name: $0.reference, json: $0.resource.json, isCertain: $0.isCertain)
     }.filter { $0.isCurrent(at: now) }
     let ids = (items + current).compactMap(\.medication)
-    let stored = await read(.medicines) { try await $0.bodies("Medication", ids, near: home, $1) }.value ?? [:]
+    let stored = await read(.medicines) { try await $0.bodies("Medication", ids, near: home) }.value ?? [:]
     func named(_ item: MedicineCheck.MedicineItem) -> MedicineCheck.MedicineItem {
       var item = item
       item.medicine = item.json.medicine ?? item.medication.flatMap { stored[$0]?["code"] }

@@ -5,13 +5,13 @@ import QuartetJSON
 // is recorded.
 
 extension IssuePrescription: StagedOperation {
-  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? {
+  func advice(_ reader: CheckReader) async -> (any Advice)? {
     guard let home else { return nil }
     let named = items.enumerated().map { MedicineCheck.MedicineItem(name: "items[\($0)]", json: $1.json) }
     return await reader.advice(on: named, about: .call(encounter), near: home)
   }
 
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Written>) async {
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<Written>) async {
     await reader.readSubstances(of: &performed.warnings, near: performed.nation)
   }
 }
@@ -21,20 +21,20 @@ extension RecordDispense: StagedOperation {
     minimal(request, if: error.code == .unauthorised)
   }
 
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Written>) async {
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<Written>) async {
     await reader.readSubstances(of: &performed.warnings, near: performed.nation)
     await reader.finishLink(after: &performed, request)
   }
 
-  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? {
+  func advice(_ reader: CheckReader) async -> (any Advice)? {
     guard let home else { return nil }
     let type: String = R4.MedicationRequest.type
     let found: CheckResult<(R4.MedicationRequest, SafetySummarySubject)?> = await reader.read(.allergies) {
-      store, clock in
-      guard let json = try await store.bodies(type, [item], near: home, clock)[item],
+      store in
+      guard let json = try await store.bodies(type, [item], near: home)[item],
         let resource = R4.MedicationRequest(json: json)
       else { return nil }
-      return (resource, await store.subject(ofOrder: json, in: home, clock))
+      return (resource, await store.subject(ofOrder: json, in: home))
     }
     guard case let (resource, subject)?? = found.value else {
       return AllergyAdvice(warnings: [.allergiesUnchecked("the item could not be read in time")], status: .unread)
@@ -45,7 +45,7 @@ extension RecordDispense: StagedOperation {
 }
 
 extension RecordDispense.Supply: StagedOperation {
-  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? {
+  func advice(_ reader: CheckReader) async -> (any Advice)? {
     guard let home else { return nil }
     let named: MedicineCheck.MedicineItem = MedicineCheck.MedicineItem(name: "the supply", json: supply.json)
     let subject: SafetySummarySubject =
@@ -53,7 +53,7 @@ extension RecordDispense.Supply: StagedOperation {
     return await reader.advice(on: [named], about: subject, near: home)
   }
 
-  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<VersionedID>)
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<VersionedID>)
     async
   {
     await reader.readSubstances(of: &performed.warnings, near: performed.nation)
@@ -61,19 +61,19 @@ extension RecordDispense.Supply: StagedOperation {
 }
 
 extension RecordAllergy: StagedOperation {
-  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? {
+  func advice(_ reader: CheckReader) async -> (any Advice)? {
     await reader.advice(onRecording: [allergy.json], of: patient, near: home)
   }
 }
 
 extension ReviseFinding: StagedOperation {
-  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? {
+  func advice(_ reader: CheckReader) async -> (any Advice)? {
     await reader.advice(onRecording: [resolved], of: nil, near: home)
   }
 }
 
 extension SaveResources {
-  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? {
+  func advice(_ reader: CheckReader) async -> (any Advice)? {
     let patient = entries.compactMap(\.existing).first { $0.type == R4.Patient.type }?.id
     return await reader.advice(
       onRecording: entries.filter { $0.existing == nil }.map(\.resolved), of: patient, near: home)

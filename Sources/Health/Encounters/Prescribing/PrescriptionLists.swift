@@ -90,46 +90,39 @@ extension PrescriptionFound: ListItem {
   }
 }
 
-extension EncounterStore {
-  /// Items for a pharmacy that were issued in a nation, latest first. Those without a time come last.
-  public func prescriptions(
-    forPharmacy ods: String, issuedIn nation: Nation, limit: Int = .max, timeout: Interval = .seconds(5)
+extension StoreContext {
+  package func prescriptions(
+    forPharmacy ods: String, issuedIn nation: Nation, limit: Int = .max
   ) async throws(EncounterError) -> [PrescriptionFound] {
     let ods = codeText(ods)
     guard Service.isCode(ods) else { throw .invalid("pharmacy", "the pharmacy must be a valid ODS code") }
     return try await list(
-      PrescriptionFound.self, Keys.items(forPharmacy: ods), of: nation, timeout, limit: limit
+      PrescriptionFound.self, Keys.items(forPharmacy: ods), of: nation, limit: limit
     ).map(\.item)
   }
 
-  /// Items for a pharmacy from all nations that answer, latest first. Those without a time come last.
-  public func prescriptions(
-    forPharmacy ods: String, limit: Int = .max, timeout: Interval = .seconds(5)
-  ) async throws -> PartialAnswer<[PrescriptionFound]> {
-    let clock = Deadline(timeout)
-    return try await despiteSilence(timeout: timeout) { store in
+  package func prescriptions(forPharmacy ods: String, limit: Int = .max) async throws -> PartialAnswer<
+    [PrescriptionFound]
+  > {
+    try await despiteSilence { store in
       var items: [PrescriptionFound] = []
       for nation in Nation.allCases {
-        items += try await store.prescriptions(forPharmacy: ods, issuedIn: nation, limit: limit, timeout: clock.rest)
+        items += try await store.prescriptions(forPharmacy: ods, issuedIn: nation, limit: limit)
       }
       return Array(items.sorted { ($1.issued, $0.item) < ($0.issued, $1.item) }.prefix(limit))
     }
   }
 
-  /// Returns the current items of a prescription. An empty result means that the number was never used.
-  ///
-  /// - Throws: `archived` if the items were archived or erased, and `damaged` if an item is corrupt. A store from
-  ///   ``reportingDamage(to:)`` instead reports the corrupt item and omits it, provided that other items remain.
-  public func prescription(
-    _ number: String, _ form: PrescriptionForm, timeout: Interval = .seconds(5)
-  ) async throws(EncounterError) -> [Found<R4.MedicationRequest>] {
+  package func prescription(_ number: String, _ form: PrescriptionForm) async throws(EncounterError) -> [Found<
+    R4.MedicationRequest
+  >] {
     try await failingOnUnreportedCorruption { (store) async throws(EncounterError) in
-      try await store.intactItems(ofPrescription: number, form, Deadline(timeout))
+      try await store.intactItems(ofPrescription: number, form)
     }
   }
 
   /// Given any spelling of a paper form's serial number, returns the spelling with which the prescription was issued.
-  private func storedSerial(_ typed: String, in nation: Nation, _ clock: Deadline) async throws(EncounterError)
+  private func storedSerial(_ typed: String, in nation: Nation) async throws(EncounterError)
     -> String
   {
     let serial = PrescriptionForm.normalised(serial: typed)
@@ -137,13 +130,15 @@ extension EncounterStore {
       secrets.code(ofPrescription: $0, system: PrescriptionForm.paper.system, registry: nation)
     }
     let keys = [Keys.items(ofPrescription: codes[0]), Keys.claim(ofPrescription: codes[1])]
-    guard let rows = try? await store(of: nation).get(keys, options: clock.reading).value, rows[0] == nil else {
+    guard let rows = await unlessFailed({ try await store(of: nation).get(keys, options: clock.reading).value }),
+      rows[0] == nil
+    else {
       return typed
     }
     guard let claim = ClaimRow(rows[1]?.value?.bytes ?? []), let owner = LocalReference(claim.owner) else {
       return serial
     }
-    return try await bodies(owner.type, [owner.id], near: nation, clock)[owner.id]?["groupIdentifier"]?["value"]?.string
+    return try await bodies(owner.type, [owner.id], near: nation)[owner.id]?["groupIdentifier"]?["value"]?.string
       ?? serial
   }
 
@@ -152,15 +147,15 @@ extension EncounterStore {
   ///
   /// `claims` are the rows that reserve the number. Archiving keeps such a row, but replaces its owner with a
   /// placeholder. A row whose owner is still an item comes from an unfinished request, and is ignored.
-  private func requireNotArchived(_ claims: Set<RowAddress>, _ clock: Deadline) async throws(EncounterError) {
+  private func requireNotArchived(_ claims: Set<RowAddress>) async throws(EncounterError) {
     for address in claims {
       let row: KeyValue?
       do throws(EncounterError) {
-        row = try await RecordReader(self) { clock.rest }.rows([address.key], of: address.nation)[0]
+        row = try await RecordReader(self).rows([address.key], of: address.nation)[0]
       } catch {
         // A custom role may lack permission to read the row. Ignore that error if the cluster has never archived
         // anything, so that roles need the extra permission only once there is an archive.
-        guard error.code == .unauthorised, try await archiveWarnings(in: Nation.allCases, timeout: clock.rest).isEmpty
+        guard error.code == .unauthorised, try await archiveWarnings(in: Nation.allCases).isEmpty
         else { throw error }
         continue
       }
@@ -170,16 +165,16 @@ extension EncounterStore {
     }
   }
 
-  private func intactItems(
-    ofPrescription number: String, _ form: PrescriptionForm, _ clock: Deadline
-  ) async throws(EncounterError) -> [Found<R4.MedicationRequest>] {
-    try await requireOwnKeys(timeout: clock.rest)
+  private func intactItems(ofPrescription number: String, _ form: PrescriptionForm) async throws(EncounterError)
+    -> [Found<R4.MedicationRequest>]
+  {
+    try await requireOwnKeys()
     var ids: [ResourceID] = []
     var claims: Set<RowAddress> = []
     let number = form == .electronic ? (try? PrescriptionNumber(number).text) ?? number : number
     for nation in Nation.allCases {
       let registry = IndexEntries.registry(of: form, home: nation)
-      let number = form == .paper ? try await storedSerial(number, in: nation, clock) : number
+      let number = form == .paper ? try await storedSerial(number, in: nation) : number
       let code = secrets.code(ofPrescription: number, system: form.system, registry: registry)
       let key = Keys.items(ofPrescription: code)
       claims.insert(RowAddress(registry, Keys.claim(ofPrescription: code)))
@@ -194,10 +189,10 @@ extension EncounterStore {
       if named.count < entries.count { reportDamage(key, of: nation) }
       ids += named
     }
-    if ids.isEmpty { try await requireNotArchived(claims, clock) }
+    if ids.isEmpty { try await requireNotArchived(claims) }
     var items: [Found<R4.MedicationRequest>] = []
     for id in ids {
-      let item = try await readIfSound(R4.MedicationRequest.self, id, includingHidden: true, mustExist: true, clock)
+      let item = try await readIfSound(R4.MedicationRequest.self, id, includingHidden: true, mustExist: true)
       if let item { items.append(item) }
     }
     if items.isEmpty, let id = ids.first {

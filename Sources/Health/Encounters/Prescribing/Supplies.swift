@@ -1,4 +1,4 @@
-public import QuartetBase
+import QuartetBase
 public import QuartetJSON
 import QuartetModel
 
@@ -140,27 +140,25 @@ extension DecisionView {
   }
 }
 
-extension EncounterStore {
-  /// Returns the dispenses of an item, oldest first. Voided ones have the status `entered-in-error`.
-  public func dispenses(of item: ResourceID, timeout: Interval = .seconds(5)) async throws(EncounterError)
+extension StoreContext {
+  package func dispenses(of item: ResourceID) async throws(EncounterError)
     -> [R4.MedicationDispense]
   {
-    let clock = Deadline(timeout)
-    let found = try await read(R4.MedicationRequest.self, item, includingHidden: true, timeout: clock.rest)
+    let found = try await read(R4.MedicationRequest.self, item, includingHidden: true)
     // Find dispenses that Quartet recorded through the item's version history, and imported ones through the index of
     // the item's call.
-    let versions: [VersionNote] = try await history(R4.MedicationRequest.type, found.id, timeout: clock.rest)
+    let versions: [VersionNote] = try await history(R4.MedicationRequest.type, found.id)
     var ids: Set<ResourceID> = Set(
       versions.map { ResourceID(home: found.nation, request: $0.request, role: "dispense") })
     if let call = found.resource.encounter {
       let range = KeyRange(prefix: Keys.ofEncounter(call, R4.MedicationDispense.type))
-      try await scan(range, of: found.nation, clock.rest) { row in
+      try await scan(range, of: found.nation) { row in
         if let name = row.key.resource(at: found.nation) { ids.insert(name.id) }
       }
     }
     let keys: [Key] = ids.sorted().map { Keys.body(R4.MedicationDispense.type, $0) }
     var dispenses: [R4.MedicationDispense] = []
-    for case let row? in try await RecordReader(self, timeout: { clock.rest }).rows(keys, of: found.nation) {
+    for case let row? in try await RecordReader(self).rows(keys, of: found.nation) {
       guard let dispense = row.json.flatMap({ R4.MedicationDispense(json: $0) }) else {
         throw .damaged("the row \(DamagedRow(row.key, of: found.nation)) cannot be read")
       }
@@ -170,11 +168,11 @@ extension EncounterStore {
   }
 
   /// Describes an item's part supplies, past supplies and voided dispenses, for ``ListedOrder/supplied``.
-  func supplyText(of item: R4.MedicationRequest, _ id: ResourceID, _ clock: Deadline) async -> String? {
+  func supplyText(of item: R4.MedicationRequest, _ id: ResourceID) async -> String? {
     let isPartial: Bool = item.isPartlyGiven && item.status != .completed
     guard item.hasVoidedDispense || item.hasPastSupply || isPartial else { return nil }
     let voiding: [String] = item.hasVoidedDispense ? ["a dispense was voided"] : []
-    guard let all = try? await dispenses(of: id, timeout: clock.rest).filter({ !$0.json.isEnteredInError }) else {
+    guard let all = await unlessFailed({ try await dispenses(of: id).filter({ !$0.json.isEnteredInError }) }) else {
       let known: [String] = (item.isPartlyGiven ? ["part"] : []) + (item.hasPastSupply ? ["past supply"] : [])
       return (known + voiding + ["the dispenses could not be read"]).joined(separator: "; ")
     }

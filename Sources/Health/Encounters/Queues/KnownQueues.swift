@@ -1,4 +1,4 @@
-package import QuartetBase
+import QuartetBase
 import QuartetClient
 import QuartetModel
 import Synchronization
@@ -11,16 +11,16 @@ final class KnownQueues: Sendable {
   func insert(_ service: Service) { services.withLock { _ = $0.insert(service) } }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Returns true if the cache or a marker row shows that the service has had a task. Imports and older releases do not
   /// write the marker row.
-  package func hasHadTask(_ service: Service, timeout: Interval) async throws -> Bool {
+  package func hasHadTask(_ service: Service) async throws -> Bool {
     if knownQueues.contains(service) { return true }
-    let options = ReadOptions(timeout: timeout)
+    let options = clock.reading
     return try await store(of: service.nation).get(Keys.knownQueue(service.code), options: options).value != nil
   }
 
-  fileprivate func hasKeptTask(_ service: Service, first: ResourceID?, _ clock: Deadline) async throws -> Bool {
+  fileprivate func hasKeptTask(_ service: Service, first: ResourceID?) async throws -> Bool {
     let keyspace = store(of: service.nation)
     if let first, let json = try await keyspace.get(Keys.body(R4.Task.type, first), options: clock.reading).value?.json,
       let task = R4.Task(json: json), task.service == service.code,
@@ -50,7 +50,7 @@ extension CheckReader {
   func warnOfFirstTask<Result>(_ task: ResourceID, of service: Service, _ performed: inout Performed<Result>) async {
     let key: Key = Keys.knownQueue(service.code)
     // The value is nil if the service is marked as real already.
-    let result: CheckResult<Bool?> = await read(.unknownService) { store, clock in
+    let result: CheckResult<Bool?> = await read(.unknownService) { store in
       guard !store.knownQueues.contains(service) else { return nil }
       let marker: [UInt8]? = try await store.store(of: service.nation).get(key, options: clock.reading).value?.value?
         .bytes
@@ -59,7 +59,7 @@ extension CheckReader {
         return nil
       }
       let first: ResourceID? = marker.flatMap { ResourceID(String(decoding: $0, as: UTF8.self)) }
-      return try await store.hasKeptTask(service, first: first == task ? nil : first, clock)
+      return try await store.hasKeptTask(service, first: first == task ? nil : first)
     }
     guard case .found(let isKnown?) = result else { return }
     if !isKnown {
@@ -82,8 +82,8 @@ extension CheckReader {
   /// Warns if a call was transferred to a service that has had no task and has no other open call. Its code may then be
   /// mistyped, and the call has left the sender's lists.
   func warningsOfUnknown(_ service: Service, given call: ResourceID) async -> [EncounterWarning] {
-    let isKnown: CheckResult<Bool> = await read(.unknownService) { store, clock in
-      if try await store.hasHadTask(service, timeout: clock.rest) { return true }
+    let isKnown: CheckResult<Bool> = await read(.unknownService) { store in
+      if try await store.hasHadTask(service) { return true }
       let query = RangeQuery(range: Keys.openEncounters(service.code), limit: 2)
       let rows: [KeyValue] = try await store.store(of: service.nation).range(query, options: clock.reading).value.items
       return rows.contains { $0.key.lastPart != call.text }

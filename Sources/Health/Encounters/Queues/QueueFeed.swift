@@ -22,29 +22,22 @@ public struct QueueUpdate: Hashable, Sendable {
   public var hasChanges: Bool { !(entered.isEmpty && changed.isEmpty && left.isEmpty) }
 }
 
-extension EncounterStore where Store: ChangeSource {
-  /// Returns a feed that delivers the dispatch queue immediately, after each change, and otherwise about once a second.
-  public func dispatchFeed(of service: Service, timeout: Interval = .seconds(5)) -> QueueFeed<Store> {
-    QueueFeed(store: self, nation: service.nation, range: Keys.dispatch(service.nation, service.code), timeout: timeout)
-  }
-
-  /// Like ``dispatchFeed(of:timeout:)``, for the queue of waiting callbacks.
-  public func callbackFeed(of provider: Service, timeout: Interval = .seconds(5)) -> QueueFeed<Store> {
-    QueueFeed(
-      store: self, nation: provider.nation, range: Keys.callbacks(provider.nation, provider.code), timeout: timeout)
-  }
-}
-
 /// A live view of a queue, as a sequence of updates. The feed reads the queue once, and then applies the changes from a
 /// watch.
 ///
 /// The sequence ends when the consuming task is cancelled. It throws if the initial read fails, or on a permanent
 /// error. After a temporary error it repeats the last queue with `isBehind` set.
 public struct QueueFeed<Store: ChangeSource>: AsyncSequence, Sendable {
-  fileprivate let store: EncounterStore<Store>
+  fileprivate let store: StoreContext
   fileprivate let nation: Nation
   fileprivate let range: KeyRange
-  fileprivate let timeout: Interval
+
+  /// - Parameter store: must limit each read, because a feed has no end.
+  package init(_ kind: R4.Task.Kind, of service: Service, in store: StoreContext) {
+    self.store = store
+    nation = service.nation
+    range = kind == .dispatch ? Keys.dispatch(nation, service.code) : Keys.callbacks(nation, service.code)
+  }
 
   /// If the watch lags by more revisions than this, reloading the queue is faster than catching up.
   private static var revisionsBehindMax: UInt64 { 50_000 }
@@ -54,13 +47,13 @@ public struct QueueFeed<Store: ChangeSource>: AsyncSequence, Sendable {
   public struct AsyncIterator: AsyncIteratorProtocol, Sendable {
     private let feed: QueueFeed
     /// The watch on the queue's key range. Nil when the queue must be reloaded.
-    private var watch: Watch<EncryptedKeyspace<Store>>.AsyncIterator?
+    private var watch: Watch<EncryptedKeyspace>.AsyncIterator?
     private var rows: [Key: KeyValue] = [:]
     private var last: QueueUpdate?
 
     fileprivate init(_ feed: QueueFeed) { self.feed = feed }
 
-    private var keyspace: EncryptedKeyspace<Store> { feed.store.store(of: feed.nation) }
+    private var keyspace: EncryptedKeyspace { feed.store.store(of: feed.nation) }
 
     public mutating func next() async throws(EncounterError) -> QueueUpdate? { try await next(isolation: #isolation) }
 
@@ -112,7 +105,7 @@ public struct QueueFeed<Store: ChangeSource>: AsyncSequence, Sendable {
 
     /// The timeout for reads. After the first update it is capped, so that a dispatcher soon learns that the displayed
     /// queue is out of date.
-    private var patience: Interval { last == nil ? feed.timeout : Swift.min(feed.timeout, .seconds(2)) }
+    private var patience: Interval { last == nil ? feed.store.timeout : Swift.min(feed.store.timeout, .seconds(2)) }
 
     private func shortened(_ row: KeyValue) -> KeyValue { feed.store.longRows.shortened(row, of: feed.nation) }
 
@@ -120,7 +113,7 @@ public struct QueueFeed<Store: ChangeSource>: AsyncSequence, Sendable {
     /// every update, because release 0.1.0 can change a task without touching that row.
     private func items() async throws(QuartetError) -> [QueueItem] {
       let ordered = rows.values.sorted { $0.key < $1.key }
-      let reader = feed.store.listReader(of: feed.nation, Deadline(patience))
+      let reader = feed.store.within(patience).listReader(of: feed.nation)
       return try await reader.listed(QueueItem.self, ordered).withoutDuplicateEntries().map(\.queued)
     }
 
@@ -128,7 +121,7 @@ public struct QueueFeed<Store: ChangeSource>: AsyncSequence, Sendable {
     /// priority changes a task's key in the queue.
     private func update(_ items: [QueueItem], _ revision: Revision, _ origin: Origin?, isBehind: Bool) -> QueueUpdate {
       let time: Instant? = origin?.clusterTime.flatMap { Instant(milliseconds: $0.milliseconds) }
-      let items: [QueueItem] = items.withRetriesInPlace(at: time ?? feed.store.clock())
+      let items: [QueueItem] = items.withRetriesInPlace(at: time ?? feed.store.localTime())
       let before = Dictionary((last?.items ?? []).map { ($0.task, $0) }) { first, _ in first }
       let tasks = Set(items.map(\.task))
       return QueueUpdate(

@@ -47,12 +47,10 @@ extension IndexEntries {
   }
 }
 
-extension EncounterStore {
-  func queue(
-    _ range: KeyRange, of nation: Nation, _ limit: Int, _ timeout: Interval
-  ) async throws(EncounterError) -> [QueueItem] {
+extension StoreContext {
+  func queue(_ range: KeyRange, of nation: Nation, _ limit: Int) async throws(EncounterError) -> [QueueItem] {
     try await reading { () async throws(QuartetError) in
-      try await listReader(of: nation, Deadline(timeout)).list(QueueItem.self, range, limit: limit).map(\.queued)
+      try await listReader(of: nation).list(QueueItem.self, range, limit: limit).map(\.queued)
     }
   }
 }

@@ -26,14 +26,11 @@ package struct TaskPlace: Hashable, Sendable {
   package var line: String { (danger.map { "UNSAFE SCENE (\($0)): " } ?? "") + (text ?? "(could not be read)") }
 }
 
-extension EncounterStore {
-  /// Returns all non-empty queues of a nation: ambulance queues first, then callback queues, each sorted by service.
-  public func queues(in nation: Nation, timeout: Interval = .seconds(5)) async throws(EncounterError) -> [QueueSummary]
-  {
-    let clock = Deadline(timeout)
+extension StoreContext {
+  package func queues(in nation: Nation) async throws(EncounterError) -> [QueueSummary] {
     var queues: [QueueSummary] = []
     for kind in R4.Task.Kind.allCases {
-      for listed in try await list(QueueItem.self, Keys.queues(kind, nation), of: nation, clock.rest) {
+      for listed in try await list(QueueItem.self, Keys.queues(kind, nation), of: nation) {
         guard let key = QueueKey(listed.row) else { continue }
         if queues.last?.service != key.service || queues.last?.kind != kind {
           queues.append(QueueSummary(nation: nation, service: key.service, kind: kind, waiting: 0, rank: key.rank))
@@ -44,27 +41,17 @@ extension EncounterStore {
     return queues
   }
 
-  /// Returns the patient's current location for each dispatch task, as the caller described it.
-  ///
-  /// A danger is shown as a prefix, such as `UNSAFE SCENE (a loose dog): `. Long texts are truncated. A task is omitted
-  /// if it has no location. A location that could not be read in time is given as `(could not be read)`.
-  ///
-  /// Reads from another nation time out after a second at most. If that nation is known to be partitioned, the text
-  /// comes from a stale read and begins with `last known: `.
-  public func places(
-    of tasks: [ResourceID], in nation: Nation, timeout: Interval = .seconds(5)
-  ) async throws(EncounterError) -> [ResourceID: String] {
-    try await placesWithSources(of: tasks, in: nation, timeout: timeout).mapValues(\.line)
+  package func places(of tasks: [ResourceID], in nation: Nation) async throws(EncounterError) -> [ResourceID: String] {
+    try await placesWithSources(of: tasks, in: nation).mapValues(\.line)
   }
 
-  package func placesWithSources(
-    of tasks: [ResourceID], in nation: Nation, timeout: Interval
-  ) async throws(EncounterError) -> [ResourceID: TaskPlace] {
-    let clock = Deadline(timeout)
+  package func placesWithSources(of tasks: [ResourceID], in nation: Nation) async throws(EncounterError) -> [ResourceID:
+    TaskPlace]
+  {
     var away: Set<Nation> = []
     var unread: Set<ResourceID> = []
     func bodies(_ type: String, _ ids: [ResourceID]) async throws(EncounterError) -> [ResourceID: JSONValue] {
-      let answer = try await details(type, ids, near: nation, clock)
+      let answer = try await details(type, ids, near: nation)
       away.formUnion(answer.away)
       unread.formUnion(answer.unread)
       return answer.found
@@ -100,7 +87,7 @@ extension EncounterStore {
   /// - Returns: the resources, the ids whose read failed, and the nations that are known to be partitioned, whose
   ///   resources may be stale.
   func details(
-    _ type: String, _ ids: [ResourceID], near nation: Nation, _ clock: Deadline, mustArrive: Bool = false
+    _ type: String, _ ids: [ResourceID], near nation: Nation, mustArrive: Bool = false
   ) async throws(EncounterError) -> (found: [ResourceID: JSONValue], unread: Set<ResourceID>, away: Set<Nation>) {
     var found: [ResourceID: JSONValue] = [:]
     var unread: Set<ResourceID> = []
@@ -109,26 +96,27 @@ extension EncounterStore {
     // Read `nation` first, so that an unreachable other nation cannot use up the deadline.
     for home in [nation] + Nation.allCases.filter({ $0 != nation }) {
       guard let ids = groups[home] else { continue }
-      let keyspace = home == nation ? store(of: home) : watchedStore(of: home)
-      let reader = listReader(
-        of: home, through: keyspace, home == nation ? clock : Deadline(min(clock.rest / 2, .seconds(1))))
+      let log = GapLog(within: gaps)
+      let store = (home == nation ? self : within(min(clock.rest / 2, .seconds(1)))).logging(to: log)
+      let reader = store.listReader(of: home, through: home == nation ? nil : store.watchedStore(of: home))
       var rows: [Key: KeyValue] = [:]
       do throws(QuartetError) { try await reader.read(ids.map { Keys.body(type, $0) }, into: &rows) } catch {
         let isOnlyLate = error.code == .deadlineExceeded && !mustArrive
         if home == nation, !isOnlyLate { throw EncounterError(reading: error) }
+        log.noteOmission()
         unread.formUnion(ids.filter { rows[Keys.body(type, $0)] == nil })
       }
       for id in ids { found[id] = rows[Keys.body(type, id)].flatMap { resource(type, in: $0, of: home) } }
-      if keyspace.absence?.isAway == true { away.insert(home) }
+      if log.isAway(home) { away.insert(home) }
     }
     return (found, unread, away)
   }
 
   /// Reads many resources in batches. Ids without a home nation are looked up in `nation`. A failed read throws only
   /// for `nation`; for other nations the resources are omitted.
-  func bodies(
-    _ type: String, _ ids: [ResourceID], near nation: Nation, _ clock: Deadline
-  ) async throws(EncounterError) -> [ResourceID: JSONValue] {
+  func bodies(_ type: String, _ ids: [ResourceID], near nation: Nation) async throws(EncounterError) -> [ResourceID:
+    JSONValue]
+  {
     var found: [ResourceID: JSONValue] = [:]
     for (home, ids) in Dictionary(grouping: Set(ids), by: { $0.home ?? nation }) {
       let options = home == nation ? clock.reading : ReadOptions(timeout: min(clock.rest, .seconds(1)))
@@ -142,6 +130,7 @@ extension EncounterStore {
         }
       } catch {
         if home == nation { throw error }
+        gaps?.noteOmission()
       }
     }
     return found

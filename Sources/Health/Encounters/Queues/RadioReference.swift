@@ -1,4 +1,4 @@
-package import QuartetBase
+import QuartetBase
 import QuartetClient
 import QuartetModel
 
@@ -13,15 +13,15 @@ extension ResourceID {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Returns the open task with this radio reference. Returns nil if the text is not a radio reference, or if no
   /// reachable nation has such a task.
-  package func openTask(called reference: String, timeout: Interval) async throws(EncounterError) -> ResourceID? {
+  package func openTask(called reference: String) async throws(EncounterError) -> ResourceID? {
     guard reference.wholeMatch(of: /[A-Za-z]{3}-[0-9]{4}/) != nil else { return nil }
     let answers = try await everywhereInReach { (store) async throws(QuartetError) in
       var tasks: [ResourceID] = []
       for range in R4.Task.Kind.allCases.map({ Keys.queues($0, store.nation) }) + [Keys.units] {
-        var pages = store.pages(RangeQuery(range: range), options: ReadOptions(timeout: timeout)).makeAsyncIterator()
+        var pages = store.pages(RangeQuery(range: range), options: clock.reading).makeAsyncIterator()
         while let page = try await pages.next() {
           tasks += page.value.items.compactMap { row in
             range == Keys.units

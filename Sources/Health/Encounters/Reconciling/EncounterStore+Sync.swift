@@ -3,9 +3,9 @@ import QuartetClient
 
 // Keeps an ambulance task up to date when its call is stored in another nation. Operations run `SyncTask` after
 // changing a call, and before a claim, allocation or stand-down.
-extension EncounterStore {
+extension StoreContext {
   /// Synchronises a task or, if it was handed over, its latest successor. Returns nil if that task has ended.
-  func sync(_ first: ResourceID, as request: Request, _ clock: Deadline) async throws(EncounterError)
+  func sync(_ first: ResourceID, as request: Request) async throws(EncounterError)
     -> Performed<SyncTask.Outcome>?
   {
     var task: ResourceID = first
@@ -41,7 +41,9 @@ extension EncounterStore {
     own.id = .random()
     own.isNew = true
     let hasNews: Bool? = await withTaskGroup(of: Bool?.self) { [own] group in
-      group.addTask { try? await sync(task, as: own, Deadline(patience * 3))?.result.hasNews ?? false }
+      group.addTask {
+        await unlessFailed { try await within(patience * 3).sync(task, as: own)?.result.hasNews ?? false }
+      }
       group.addTask {
         try? await Swift.Task.sleep(nanoseconds: UInt64(max(patience.nanoseconds, 0)))
         return nil
@@ -93,7 +95,7 @@ extension CheckReader {
       if let nation = task.home, await isAway(nation) { continue }
       let synced: Performed<SyncTask.Outcome>?
       do {
-        synced = try await write { [request] in try await $0.sync(task, as: request, Deadline(clock.rest / 2)) }
+        synced = try await write { [request] in try await $0.within(clock.rest / 2).sync(task, as: request) }
       } catch { continue }
       guard let outcome = synced?.result else {
         performed.complete(step)

@@ -1,5 +1,5 @@
 package import QuartetBase
-package import QuartetClient
+import QuartetClient
 import QuartetModel
 
 /// Finishes the work that crashed or partitioned clients have left incomplete on one nation's open ambulance tasks.
@@ -7,7 +7,7 @@ import QuartetModel
 /// The reconciler completes or rolls back overdue handovers, and runs ``SyncTask`` on tasks that were taken over from
 /// another nation. Both steps depend only on stored state, so any number of processes may run them concurrently,
 /// without a leader.
-package struct TaskReconciler<Store: KeyValueStore>: Sendable {
+package struct TaskReconciler: Sendable {
   package struct Report: Sendable {
     /// The number of task updates and resolved handovers.
     package var repaired: Int = 0
@@ -15,14 +15,14 @@ package struct TaskReconciler<Store: KeyValueStore>: Sendable {
     package var failures: [EncounterError] = []
   }
 
-  private let store: EncounterStore<Store>
+  private let store: StoreContext
   private let nation: Nation
   private let agent: Agent
   /// Caches whether each open task was taken over from another nation. This never changes for a task, so each pass
   /// needs to classify only new tasks.
   private var isTakenOver: [ResourceID: Bool] = [:]
 
-  package init(_ store: EncounterStore<Store>, in nation: Nation, as agent: Agent) {
+  package init(_ store: StoreContext, in nation: Nation, as agent: Agent) {
     self.store = store
     self.nation = nation
     self.agent = agent
@@ -34,7 +34,7 @@ package struct TaskReconciler<Store: KeyValueStore>: Sendable {
     var report = Report()
     let waiting: [QueueItem]
     do {
-      waiting = try await store.queue(Keys.queues(.dispatch, nation), of: nation, .max, timeout)
+      waiting = try await store.within(timeout).queue(Keys.queues(.dispatch, nation), of: nation, .max)
       try await classify(waiting.map(\.task) + tasksOfBusyUnits(timeout), timeout)
     } catch {
       return Report(failures: [error])
@@ -52,7 +52,7 @@ package struct TaskReconciler<Store: KeyValueStore>: Sendable {
 
   private func tasksOfBusyUnits(_ timeout: Interval) async throws(EncounterError) -> [ResourceID] {
     var tasks: [ResourceID] = []
-    try await store.scan(Keys.units, of: nation, timeout) { row in
+    try await store.within(timeout).scan(Keys.units, of: nation) { row in
       if let task = row.holder(R4.Task.type, at: nation) { tasks.append(task) }
     }
     return tasks
@@ -60,7 +60,7 @@ package struct TaskReconciler<Store: KeyValueStore>: Sendable {
 
   private mutating func classify(_ open: [ResourceID], _ timeout: Interval) async throws(EncounterError) {
     let new: [ResourceID] = open.filter { isTakenOver[$0] == nil }
-    let bodies = try await store.details(R4.Task.type, new, near: nation, Deadline(timeout)).found
+    let bodies = try await store.within(timeout).details(R4.Task.type, new, near: nation).found
     var classified: [ResourceID: Bool] = [:]
     for task in open { classified[task] = isTakenOver[task] ?? bodies[task].map { R4.Task(json: $0)?.origin != nil } }
     isTakenOver = classified
@@ -68,20 +68,20 @@ package struct TaskReconciler<Store: KeyValueStore>: Sendable {
 
   private func reconcile(_ task: ResourceID, isBeingHandedOver: Bool, _ clock: Deadline) async -> Report {
     var report = Report()
-    var request = Request(by: agent, at: store.clock())
+    var request = Request(by: agent, at: store.localTime())
     request.isNew = true
     do throws(EncounterError) {
       if isBeingHandedOver {
-        guard let left = try await store.unfinished(R4.Task.self, task, timeout: clock.rest),
-          let now = await store.now(orElse: request.at, of: nation, within: clock), left.isDue(at: now)
+        guard let left = try await store.within(clock).unfinished(R4.Task.self, task),
+          let now = await store.within(clock).now(orElse: request.at, of: nation), left.isDue(at: now)
         else { return report }
-        try await store.settle(left, by: agent, at: now, timeout: clock.rest)
+        try await store.within(clock).settle(left, by: agent, at: now)
         report.repaired += 1
       }
-      guard let own = try await store.sync(task, as: request, clock)?.result else { return report }
+      guard let own = try await store.within(clock).sync(task, as: request)?.result else { return report }
       if own.wasWritten { report.repaired += 1 }
       for other in own.otherTargets where other.home != nil {
-        if try await store.sync(other, as: request, clock)?.result.wasWritten == true { report.repaired += 1 }
+        if try await store.within(clock).sync(other, as: request)?.result.wasWritten == true { report.repaired += 1 }
       }
     } catch {
       report.failures.append(error)

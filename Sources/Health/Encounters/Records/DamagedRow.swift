@@ -38,65 +38,35 @@ public struct DamagedRow: Hashable, Sendable, CustomStringConvertible {
   }
 }
 
-/// Collects the first `rowsMax` distinct corrupt rows that are found during one command or response.
-package final class CorruptRowLog: Sendable {
-  private static let rowsMax: Int = 20
-  private let noted = Mutex<[DamagedRow]>([])
-
-  package init() {}
-
-  package var rows: [DamagedRow] { noted.withLock { $0 } }
-
-  /// Adds the row to the log. Returns false if it is already there, or if the log is full.
-  @discardableResult
-  package func note(_ row: DamagedRow) -> Bool {
-    noted.withLock { rows in
-      guard rows.count < Self.rowsMax, !rows.contains(where: { $0.key == row.key && $0.nation == row.nation }) else {
-        return false
-      }
-      rows.append(row)
-      return true
-    }
-  }
-}
-
-extension EncounterStore {
-  /// Returns a copy of this store whose lists and feeds call `report` for each corrupt row that they find.
-  ///
-  /// `report` may be called from several tasks at once, and more than once for a row.
-  public func reportingDamage(to report: @escaping @Sendable (DamagedRow) -> Void) -> EncounterStore {
-    var store = self
-    store.damageReport = report
-    return store
+extension StoreContext {
+  func report(_ row: DamagedRow) {
+    gaps?.note(row)
+    damageReport?(row)
   }
 
-  func reportDamage(_ key: Key, of nation: Nation) { damageReport?(DamagedRow(key, of: nation)) }
+  func reportDamage(_ key: Key, of nation: Nation) { report(DamagedRow(key, of: nation)) }
 
   /// Runs a read whose result must not be silently incomplete, such as the items of a prescription. If this store has a
   /// handler from ``reportingDamage(to:)``, corrupt rows are reported to it and left out. Without a handler nobody
   /// would notice the omission, so a corrupt row makes this throw.
   func failingOnUnreportedCorruption<Value>(
-    _ read: (EncounterStore) async throws(EncounterError) -> Value
+    _ read: (StoreContext) async throws(EncounterError) -> Value
   ) async throws(EncounterError) -> Value {
     if damageReport != nil { return try await read(self) }
-    let log = CorruptRowLog()
-    let value = try await read(reportingDamage { log.note($0) })
-    if let row = log.rows.first { throw EncounterError(.damaged, row.warning) }
+    let (store, log) = observed()
+    let value = try await read(store)
+    if let row = log.damaged.first { throw EncounterError(.damaged, row.warning) }
     return value
   }
 
   /// Runs `work`. If it fails with `damaged` after a value could not be decrypted, the error message is replaced by one
   /// that names the row and the node that sent it.
   func namingBadRows<Value>(
-    _ work: (EncounterStore) async throws(EncounterError) -> Value
+    _ work: (StoreContext) async throws(EncounterError) -> Value
   ) async throws(EncounterError) -> Value {
-    let log = CorruptRowLog()
-    let watched = reportingDamage { [damageReport] row in
-      if row.node != nil { log.note(row) }
-      damageReport?(row)
-    }
-    do { return try await work(watched) } catch {
-      guard error.code == .damaged, let row = log.rows.first else { throw error }
+    let (store, log) = observed()
+    do { return try await work(store) } catch {
+      guard error.code == .damaged, let row = log.damaged.first(where: { $0.node != nil }) else { throw error }
       var named = error
       named.message = row.warning
       throw named

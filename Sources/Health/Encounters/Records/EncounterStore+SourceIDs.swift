@@ -1,21 +1,13 @@
-public import QuartetBase
+package import QuartetBase
 import QuartetClient
 package import QuartetIdentifiers
 package import QuartetJSON
 import QuartetModel
 
-extension EncounterStore {
-  /// Finds a resource by its Quartet id, or by the id that it has in a source system from which it was imported.
-  ///
-  /// - Parameters:
-  ///   - source: the source system that assigned the id, or nil for any.
-  ///   - nation: the home of the resource; nil for any.
-  /// - Throws: `conflict` if the id matches several resources. The message names their sources.
-  public func find(
-    _ type: String, called id: String, by source: String? = nil, at nation: Nation? = nil,
-    timeout: Interval = .seconds(5)
+extension StoreContext {
+  package func find(
+    _ type: String, called id: String, by source: String? = nil, at nation: Nation? = nil
   ) async throws(EncounterError) -> ResourceID {
-    let clock = Deadline(timeout)
     let own = ResourceID(id, at: nation)
     if source == nil, let own, own.home != nil { return own }
     let range = Keys.records(of: secrets.code(ofID: id, type: type))
@@ -31,7 +23,7 @@ extension EncounterStore {
     }
     var homes: [Nation] = []
     if source == nil, let own {
-      let stored = try await self.homes(of: type, own, timeout: clock.rest)
+      let stored = try await self.homes(of: type, own)
       if found.isEmpty, stored.homes.isEmpty, let first = stored.silent.first { throw first.error }
       // A resource that kept its source system's id is found by both lookups. Count it only once.
       homes = stored.homes.filter { home in !found.contains { $0.record == own && $0.record.home == home } }
@@ -88,8 +80,7 @@ extension EncounterStore {
 
   /// Looks up many ids at once, in all nations. For a nation without a quorum, falls back to a stale read from one
   /// node.
-  package func sightings(of sought: [IDLookupQuery], timeout: Interval) async throws(EncounterError) -> [IDLookupResult]
-  {
+  package func sightings(of sought: [IDLookupQuery]) async throws(EncounterError) -> [IDLookupResult] {
     var keys: [Key] = []
     for one in sought {
       keys.append(Keys.head(one.type, one.id))
@@ -118,13 +109,14 @@ extension EncounterStore {
   }
 
   static func lastKnown(
-    _ keys: [Key], in store: EncryptedKeyspace<Store>, _ timeout: Interval
+    _ keys: [Key], in store: EncryptedKeyspace, _ timeout: Interval
   ) async throws(QuartetError) -> [KeyValue?] {
     do {
       return try await store.get(keys, options: ReadOptions(timeout: timeout)).value
     } catch {
       let view = store.stale(maxAge: AbsenceWatch.staleAgeMax)
-      guard let stale = try? await view.get(keys, options: ReadOptions(timeout: timeout)) else { throw error }
+      let answer = await outcome { try await view.get(keys, options: ReadOptions(timeout: timeout)) }
+      guard case .success(let stale) = answer else { throw error }
       return stale.staleValue
     }
   }
@@ -137,7 +129,7 @@ extension EncounterStore {
 
   /// Reads many resources of one nation; nil for missing ones.
   package func stored(
-    _ resources: [(type: String, id: ResourceID)], at nation: Nation, timeout: Interval
+    _ resources: [(type: String, id: ResourceID)], at nation: Nation
   ) async throws(EncounterError) -> [CurrentAndFirstVersion?] {
     let keys = resources.flatMap { [Keys.body($0.type, $0.id), Keys.oldBody($0.type, $0.id, 1)] }
     let rows = try await reading { () async throws(QuartetError) in
@@ -162,17 +154,15 @@ package struct StoredPerson: Sendable {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Returns the people in all nations who have this national number, verified or not. Their records may be inactive.
   /// - Parameter releases: if true, and the number is still reserved for a patient whose record lists it as a former
   ///   number, frees it for use by another patient.
-  package func people(
-    with number: PatientNumber, releases: Bool = false, timeout: Interval
-  ) async throws(EncounterError) -> [StoredPerson] {
-    let clock = Deadline(timeout)
-    let found = try await findPatients(number, timeout: clock.rest)
-    if releases { await releaseIfFormerNumber(number, found, timeout: clock.rest) }
-    var reader = RecordReader(self) { clock.rest }
+  package func people(with number: PatientNumber, releases: Bool = false) async throws(EncounterError) -> [StoredPerson]
+  {
+    let found = try await findPatients(number)
+    if releases { await releaseIfFormerNumber(number, found) }
+    var reader = RecordReader(self)
     return try await reader.people(found).map { StoredPerson(record: $0.id, identity: $0.identity) }
   }
 
@@ -180,9 +170,8 @@ extension EncounterStore {
   ///
   /// For a nation that is known to be partitioned, the answer may be stale. This function does not warn about that,
   /// because an operation that uses the record adds its own warning.
-  package func active(_ id: ResourceID, timeout: Interval) async throws(EncounterError) -> ResourceID? {
-    let clock = Deadline(timeout)
-    var reader = RecordReader(self) { clock.rest }
+  package func active(_ id: ResourceID) async throws(EncounterError) -> ResourceID? {
+    var reader = RecordReader(self)
     reader.takesLastKnown = true
     guard let record = try await reader.patient(id) else { return nil }
     let person = try await reader.person(of: record)

@@ -65,13 +65,13 @@ extension Array {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// The items of a list in order. Rows that are left out do not count towards `limit`.
   func list<Item: ListItem>(
-    _ type: Item.Type, _ range: KeyRange, of nation: Nation, _ timeout: Interval, limit: Int = .max
+    _ type: Item.Type, _ range: KeyRange, of nation: Nation, limit: Int = .max
   ) async throws(EncounterError) -> [ListEntry<Item>] {
     try await reading { () async throws(QuartetError) in
-      try await listReader(of: nation, Deadline(timeout)).list(type, range, limit: limit)
+      try await listReader(of: nation).list(type, range, limit: limit)
     }
   }
 }
@@ -98,7 +98,7 @@ extension ListReader {
       if let listed = ListIndexRow(row, at: nation) {
         entries.append((listed, Item(told: listed)))
       } else {
-        damageReport?(DamagedRow(row.key, of: nation))
+        report(DamagedRow(row.key, of: nation))
       }
     }
     let unclear = entries.filter { $0.told?.needsResource(for: $0.row) ?? true }.map {
@@ -114,10 +114,10 @@ extension ListReader {
 
   private func judge<Item: ListItem>(_ row: ListIndexRow, told: Item?, body: KeyValue?) -> ListEntry<Item>? {
     let isRowDamaged = told == nil && row.json != IndexEntry.untold
-    if isRowDamaged || body == nil { damageReport?(DamagedRow(row.key, of: nation)) }
+    if isRowDamaged || body == nil { report(DamagedRow(row.key, of: nation)) }
     let resource = body?.json ?? .null
     let item = Item(row.id, resource: resource)
-    if item == nil, let body { damageReport?(DamagedRow(body.key, of: nation)) }
+    if item == nil, let body { report(DamagedRow(body.key, of: nation)) }
 
     let entries = IndexEntries(home: row.nation, secrets: secrets).of(Item.resourceType, row.id, resource)
     if let item, entries.contains(where: { $0.key == row.key }) { return ListEntry(row: row, item: item) }

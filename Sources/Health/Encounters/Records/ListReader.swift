@@ -13,7 +13,7 @@ struct ListReader: Sendable {
   let nation: Nation
   let longRows: LongRows
   let secrets: IndexKeys
-  let damageReport: (@Sendable (DamagedRow) -> Void)?
+  let report: @Sendable (DamagedRow) -> Void
   let clock: Deadline
 
   private static var pageKeysMax: Int { 500 }
@@ -75,8 +75,9 @@ struct ListReader: Sendable {
         group.addTask {
           let query = RangeQuery(range: KeyRange(only: row.key), revision: revision, keysOnly: true)
           // Treat an error as a cache miss. The row is then fetched normally, and that read reports the error.
-          let reply = try? await keyspace.range(query, options: clock.reading)
-          return reply?.value.items.first?.modRevision == row.modRevision ? row : nil
+          let reply = await outcome { try await keyspace.range(query, options: clock.reading) }
+          guard case .success(let found) = reply else { return nil }
+          return found.value.items.first?.modRevision == row.modRevision ? row : nil
         }
       }
       return await group.reduce(into: []) { if let row = $1 { $0.append(row) } }
@@ -84,10 +85,10 @@ struct ListReader: Sendable {
   }
 }
 
-extension EncounterStore {
-  func listReader(of nation: Nation, through keyspace: (any KeyValueStore)? = nil, _ clock: Deadline) -> ListReader {
+extension StoreContext {
+  func listReader(of nation: Nation, through keyspace: (any KeyValueStore)? = nil) -> ListReader {
     ListReader(
       keyspace: keyspace ?? store(of: nation), nation: nation, longRows: longRows, secrets: secrets,
-      damageReport: damageReport, clock: clock)
+      report: report, clock: clock)
   }
 }

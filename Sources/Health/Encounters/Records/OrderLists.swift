@@ -1,4 +1,4 @@
-public import QuartetBase
+package import QuartetBase
 import QuartetClient
 public import QuartetJSON
 import QuartetModel
@@ -49,18 +49,15 @@ public struct ListedOrder: Hashable, Sendable {
   }
 }
 
-extension EncounterStore {
-  /// Returns the appointments in a healthcare service's slots that begin in `from` up to, not including, `before`.
-  public func appointments(
-    ofService dosService: String, at nation: Nation, from: Instant, before: Instant, limit: Int = .max,
-    timeout: Interval = .seconds(5)
+extension StoreContext {
+  package func appointments(
+    ofService dosService: String, at nation: Nation, from: Instant, before: Instant, limit: Int = .max
   ) async throws(EncounterError) -> [ResourceID] {
-    let clock = Deadline(timeout)
     let slots = try await slots(
-      ofService: dosService, at: nation, from: from, before: before, status: nil, limit: .max, timeout: clock.rest)
+      ofService: dosService, at: nation, from: from, before: before, status: nil, limit: .max)
     // Look up the appointment of every slot, whatever its status. An import may leave a booked slot marked as free, or
     // a busy slot without its appointment.
-    let rows = try await RecordReader(self) { clock.rest }.rows(slots.map { Keys.holder(ofSlot: $0.slot) }, of: nation)
+    let rows = try await RecordReader(self).rows(slots.map { Keys.holder(ofSlot: $0.slot) }, of: nation)
     let ids = rows.compactMap(\.self).compactMap { row in
       let id = row.holder(R4.Appointment.type, at: nation)
       if id == nil { reportDamage(row.key, of: nation) }
@@ -69,34 +66,29 @@ extension EncounterStore {
     return Array(ids.prefix(max(limit, 0)))
   }
 
-  /// Loads the orders in a pharmacy's or clinic's list, with their patients. Corrupt orders are reported and omitted.
-  ///
-  /// - Parameter type: `MedicationRequest` or `Appointment`.
-  public func orders(_ type: String, _ ids: [ResourceID], timeout: Interval = .seconds(5)) async throws(EncounterError)
+  package func orders(_ type: String, _ ids: [ResourceID]) async throws(EncounterError)
     -> [ListedOrder]
   {
-    let clock = Deadline(timeout)
-    var reader = RecordReader(self) { clock.rest }
+    var reader = RecordReader(self)
     try await reader.preload(ids.map { ResourceName(type: type, id: $0) })
     var stored: [StoredJSON] = []
     for id in ids { stored += [try await reader.find(type, id, near: nil)].compactMap(\.self) }
-    let standings = await standings(ofOrders: stored.map { ($0.json, $0.nation) }, clock)
+    let standings = await standings(ofOrders: stored.map { ($0.json, $0.nation) })
     var orders = zip(stored, standings).map { order, standing in
       ListedOrder(
         id: order.id, json: standing.corrected(order.json),
         warnings: standing.warnings(of: order.reference, order.json))
     }
-    let records = await records(orders.map { (PatientReference(in: $0.json)?.record, $0.id.home) }, clock)
+    let records = await records(orders.map { (PatientReference(in: $0.json)?.record, $0.id.home) })
     for place in orders.indices { orders[place].patient = records[place] }
-    return await addingSafetyFacts(to: orders, timeout: clock.rest)
+    return await addingSafetyFacts(to: orders)
   }
 
   /// Adds what a pharmacy must read before it dispenses: the patient's allergies and Flags, and what was supplied already.
   ///
   /// - Parameter orders: orders whose patient references have already been corrected for relinked calls.
-  package func addingSafetyFacts(to orders: [ListedOrder], timeout: Interval) async -> [ListedOrder] {
+  package func addingSafetyFacts(to orders: [ListedOrder]) async -> [ListedOrder] {
     guard let home = orders.first.map({ $0.id.home ?? .england }) else { return [] }
-    let clock = Deadline(timeout)
     let items: [R4.MedicationRequest?] = orders.map { R4.MedicationRequest(json: $0.json) }
     let subjects: [SafetySummarySubject?] = zip(orders, items).map { order, item in
       item != nil && order.json.isOpenOrder
@@ -104,11 +96,11 @@ extension EncounterStore {
     }
     async let supplies: [Int: String] = Set(orders.indices).results { place in
       guard let item = items[place] else { return nil }
-      return await supplyText(of: item, orders[place].id, clock)
+      return await supplyText(of: item, orders[place].id)
     }
-    let time: Instant = await now(orElse: self.clock(), of: home, within: Deadline(clock.rest / 4)) ?? self.clock()
+    let time: Instant = await within(clock.rest / 4).now(orElse: self.localTime(), of: home) ?? self.localTime()
     let summaries = await Set(subjects.compactMap(\.self)).results {
-      await safetySummary(about: $0, adding: [.flags], clock)
+      await safetySummary(about: $0, adding: [.flags])
     }
     var completed: [ListedOrder] = orders
     for (place, text) in await supplies { completed[place].supplied = text }
@@ -118,7 +110,7 @@ extension EncounterStore {
       var warnings: [EncounterWarning] = summary.warnings.filter { $0.code == .unchecked }
       if !summary.activeAllergies.isEmpty {
         let listed = MedicineCheck.MedicineItem(name: name, json: item.json)
-        warnings = await allergyWarnings(for: listed, summary, near: subject.home, clock) + warnings
+        warnings = await allergyWarnings(for: listed, summary, near: subject.home) + warnings
       }
       if summary.alerts.contains(.deceased) {
         warnings.append(EncounterWarning(.deceased, "the patient is recorded as dead"))
@@ -135,37 +127,41 @@ extension EncounterStore {
 
   /// Loads each patient's surviving record. A record that cannot be read is returned as nil, so that an unreachable
   /// nation does not block the list.
-  private func records(_ named: [(id: ResourceID?, near: Nation?)], _ clock: Deadline) async -> [R4.Patient?] {
-    var reader = RecordReader(self) { clock.rest / 2 }
+  private func records(_ named: [(id: ResourceID?, near: Nation?)]) async -> [R4.Patient?] {
+    var reader = RecordReader(allowingEachRead(clock.rest / 4))
     reader.takesLastKnown = true
     var silent: Set<Nation?> = []
     func home(of patient: (id: ResourceID?, near: Nation?)) -> Nation? { patient.id?.home ?? patient.near }
     for nation in Nation.allCases {
       let ids = Set(named.filter { home(of: $0) == nation }.compactMap(\.id))
-      if (try? await reader.load(ids.map { ResourceName(type: R4.Patient.type, id: $0) }, of: nation)) == nil {
+      if await unlessFailed({
+        try await reader.load(ids.map { ResourceName(type: R4.Patient.type, id: $0) }, of: nation)
+      }) == nil {
         silent.insert(nation)
       }
     }
     var records: [R4.Patient?] = []
     for (id, near) in named {
-      guard let id, !silent.contains(id.home), let record = try? await reader.patient(id, near: near) else {
+      guard let id, !silent.contains(id.home),
+        let record = await unlessFailed({ try await reader.patient(id, near: near) })
+      else {
         records.append(nil)
         continue
       }
-      records.append(try? await reader.person(of: record).resource)
+      records.append(await unlessFailed { try await reader.person(of: record).resource })
     }
     return records
   }
 
   /// Corrects the patient reference of each prescription item, appointment and dispense whose call was relinked. The
   /// warnings report these corrections, and resources that could not be checked.
-  package func correctingOrders(in versions: [StoredVersion], timeout: Interval) async -> (
+  package func correctingOrders(in versions: [StoredVersion]) async -> (
     versions: [StoredVersion], warnings: [EncounterWarning]
   ) {
     let types = CallResources.orderTypes + [R4.MedicationDispense.type]
     let places = versions.indices.filter { types.contains(versions[$0].name.type) }
     let standings = await standings(
-      ofOrders: places.map { (versions[$0].json, versions[$0].name.id.home ?? .england) }, Deadline(timeout))
+      ofOrders: places.map { (versions[$0].json, versions[$0].name.id.home ?? .england) })
     var (versions, warnings) = (versions, [EncounterWarning]())
     for (place, standing) in zip(places, standings) {
       warnings += standing.warnings(of: versions[place].name.reference, versions[place].json)

@@ -58,24 +58,24 @@ package enum PrescriptionItemStage: Comparable, Sendable {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Returns a patient's resources of one type. If the patient has no record yet, returns the resources that refer to
   /// one of `numbers`.
   ///
   /// The search uses only the indexes, because a full scan for each patient would make an import too slow.
   package func filed(
-    _ type: String, of patient: ResourceID?, numbers: [PatientNumber], timeout: Interval
+    _ type: String, of patient: ResourceID?, numbers: [PatientNumber]
   ) async throws(EncounterError) -> [StoredJSON] {
-    var reader: RecordReader<Store> = RecordReader(self) { timeout }
+    var reader: RecordReader = RecordReader(self)
     if let patient, try await reader.patient(patient) != nil {
-      var search: RecordSearch<Store> = try await RecordSearch(self, patient, only: type, scanning: []) { timeout }
+      var search: RecordSearch = try await RecordSearch(self, patient, only: type, scanning: [])
       return try await search.record().resources
     }
     var found: [StoredJSON] = []
     for number in numbers {
       let range: KeyRange = KeyRange(prefix: Key(Keys.filing(number: secrets.code(of: number)) + "\(type)/"))
       let answers: Answers<[KeyValue]> = try await everywhere { (store) async throws(QuartetError) in
-        try await store.range(RangeQuery(range: range, limit: 1_000), options: ReadOptions(timeout: timeout)).value
+        try await store.range(RangeQuery(range: range, limit: 1_000), options: clock.reading).value
           .items
       }
       for (nation, rows) in try answers.all() where !rows.isEmpty {

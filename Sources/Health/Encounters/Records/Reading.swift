@@ -28,30 +28,26 @@ public struct VersionNote: Hashable, Sendable {
   public var chain: Digest
 }
 
-extension EncounterStore {
-  /// The resource as it stands.
-  ///
-  /// - Throws: `notFound`; also for one entered in error, unless `includingHidden`.
-  public func read<Resource: R4Resource>(
-    _ type: Resource.Type, _ id: ResourceID, includingHidden: Bool = false, timeout: Interval = .seconds(5)
+extension StoreContext {
+  package func read<Resource: R4Resource>(
+    _ type: Resource.Type, _ id: ResourceID, includingHidden: Bool = false
   ) async throws(EncounterError) -> Found<Resource> {
     try await namingBadRows { (store) async throws(EncounterError) in
-      try await store.readCurrent(type, id, includingHidden: includingHidden, timeout: timeout)
+      try await store.readCurrent(type, id, includingHidden: includingHidden)
     }
   }
 
   private func readCurrent<Resource: R4Resource>(
-    _ type: Resource.Type, _ id: ResourceID, includingHidden: Bool, timeout: Interval
+    _ type: Resource.Type, _ id: ResourceID, includingHidden: Bool
   ) async throws(EncounterError) -> Found<Resource> {
-    let clock = Deadline(timeout)
-    let id = try await locate(Resource.type, id, timeout: clock.rest)
+    let id = try await locate(Resource.type, id)
     guard let nation = id.home else { throw .notFound(Resource.type, id) }
     let store = store(of: nation)
     let rows = try await reading { () async throws(QuartetError) in
       try await store.get([Keys.head(Resource.type, id), Keys.body(Resource.type, id)], options: clock.reading)
     }
     guard let head = rows.value[0]?.value else {
-      throw await mentioningArchive(in: .notFound(Resource.type, id), timeout: clock.rest)
+      throw await mentioningArchive(in: .notFound(Resource.type, id))
     }
     let found = try Self.found(type, id, head.bytes, rows.value[1]?.value?.bytes, nation, rows.revision)
     guard includingHidden || !found.isHidden else { throw .notFound(Resource.type, id) }
@@ -62,10 +58,10 @@ extension EncounterStore {
   ///
   /// - Parameter mustExist: whether a missing resource is reported as damaged too.
   func readIfSound<Resource: R4Resource>(
-    _ type: Resource.Type, _ id: ResourceID, includingHidden: Bool = false, mustExist: Bool = false, _ clock: Deadline
+    _ type: Resource.Type, _ id: ResourceID, includingHidden: Bool = false, mustExist: Bool = false
   ) async throws(EncounterError) -> Found<Resource>? {
     do {
-      return try await read(type, id, includingHidden: includingHidden, timeout: clock.rest)
+      return try await read(type, id, includingHidden: includingHidden)
     } catch where error.code == .damaged || mustExist && error.code == .notFound {
       if let nation = id.home { reportDamage(error.row ?? Keys.body(Resource.type, id), of: nation) }
       return nil
@@ -74,12 +70,8 @@ extension EncounterStore {
     }
   }
 
-  /// A version that was.
-  public func read<Resource: R4Resource>(
-    _ type: Resource.Type, _ id: ResourceID, version: UInt64, timeout: Interval = .seconds(5)
-  ) async throws(EncounterError) -> Found<Resource> {
-    let clock = Deadline(timeout)
-    let current = try await read(type, id, includingHidden: true, timeout: clock.rest)
+  package func read<Resource: R4Resource>(_ type: Resource.Type, _ id: ResourceID, version: UInt64) async throws(EncounterError) -> Found<Resource> {
+    let current = try await read(type, id, includingHidden: true)
     guard version != current.version else { return current }
     if version > current.version, let warning = R4.Encounter(json: current.resource.json)?.archiveWarnings.first {
       throw .archived(warning.about)
@@ -92,12 +84,8 @@ extension EncounterStore {
     return try Self.found(type, current.id, head.bytes, rows.value[1]?.value?.bytes, current.nation, rows.revision)
   }
 
-  /// All versions, newest first.
-  public func history(
-    _ type: String, _ id: ResourceID, timeout: Interval = .seconds(5)
-  ) async throws(EncounterError) -> [VersionNote] {
-    let clock = Deadline(timeout)
-    let id = try await locate(type, id, timeout: clock.rest)
+  package func history(_ type: String, _ id: ResourceID) async throws(EncounterError) -> [VersionNote] {
+    let id = try await locate(type, id)
     guard let nation = id.home else { throw .notFound(type, id) }
     let store = store(of: nation)
     let head = try await reading { () async throws(QuartetError) in
@@ -106,7 +94,7 @@ extension EncounterStore {
     guard let row = head.value?.value else { throw .notFound(type, id) }
     guard let current = ResourceHead(row.bytes) else { throw .unreadable(type, id, row: Keys.head(type, id)) }
     var heads: [ResourceHead] = []
-    try await scan(Keys.oldHeads(type, id), of: nation, asOf: head.revision, clock.rest) { item in
+    try await scan(Keys.oldHeads(type, id), of: nation, asOf: head.revision) { item in
       guard let head = item.value.flatMap({ ResourceHead($0.bytes) }) else { return reportDamage(item.key, of: nation) }
       heads.append(head)
     }
@@ -115,28 +103,20 @@ extension EncounterStore {
     }
   }
 
-  /// The same id with its home: told by the id, or looked up in all four keyspaces.
-  ///
-  /// - Parameter nation: of a reference, whose resource holds it: it means that nation's own, if there is one.
-  /// - Throws: `conflict` when several nations have one of this id; `unavailable` when none of those that answer has it.
-  public func locate(
-    _ type: String, _ id: ResourceID, near nation: Nation? = nil, timeout: Interval = .seconds(5)
-  ) async throws(EncounterError) -> ResourceID {
+  package func locate(_ type: String, _ id: ResourceID, near nation: Nation? = nil) async throws(EncounterError) -> ResourceID {
     if id.home != nil { return id }
-    let (homes, silent) = try await homes(of: type, id, timeout: timeout)
+    let (homes, silent) = try await homes(of: type, id)
     if let nation, homes.contains(nation) { return ResourceID(id.text, at: nation) ?? id }
     guard homes.count <= 1 else { throw .ambiguous(type, id, homes) }
     if let home = homes.first { return ResourceID(id.text, at: home) ?? id }
     if let error = silent.first?.error { throw error }
-    throw await mentioningArchive(in: .notFound(type, id), timeout: timeout)
+    throw await mentioningArchive(in: .notFound(type, id))
   }
 
   /// The nations that have a resource of this id, and those that did not answer.
-  func homes(
-    of type: String, _ id: ResourceID, timeout: Interval
-  ) async throws(EncounterError) -> (homes: [Nation], silent: [Answers<Bool>.Silence]) {
+  func homes(of type: String, _ id: ResourceID) async throws(EncounterError) -> (homes: [Nation], silent: [Answers<Bool>.Silence]) {
     let answers = try await everywhereInReach { (store) async throws(QuartetError) in
-      try await store.get(Keys.head(type, id), options: ReadOptions(timeout: timeout)).value != nil
+      try await store.get(Keys.head(type, id), options: clock.reading).value != nil
     }
     return ((answers.heard + answers.stale).filter(\.value).map(\.nation), answers.silent)
   }
@@ -159,7 +139,7 @@ extension EncounterStore {
   ///
   /// - Throws: when none answers.
   func everywhere<Value: Sendable>(
-    _ question: @escaping @Sendable (EncryptedKeyspace<Store>) async throws(QuartetError) -> Value
+    _ question: @escaping @Sendable (EncryptedKeyspace) async throws(QuartetError) -> Value
   ) async throws(EncounterError) -> Answers<Value> {
     try await inEachNation { (nation) async throws(QuartetError) in try await question(store(of: nation)) }
   }
@@ -170,7 +150,7 @@ extension EncounterStore {
   ) async throws(EncounterError) -> Answers<Value> {
     let results = await withTaskGroup(of: Heard<Value>.self) { group in
       for nation in Nation.allCases {
-        group.addTask { await Heard(nation: nation, result: Self.result(of: question, nation)) }
+        group.addTask { Heard(nation: nation, result: await outcome { () async throws(QuartetError) in try await question(nation) }) }
       }
       var results: [Heard<Value>] = []
       for await result in group { results.append(result) }
@@ -181,24 +161,13 @@ extension EncounterStore {
       switch result.result {
       case .success(let value): answers.heard.append((result.nation, value))
       case .failure(let error):
-        var silence = EncounterError(reading: error)
+        let silence = EncounterError(reading: error, from: result.nation)
         if silence.code == .wrongIndexKeys || silence.code == .clusterReplaced { throw silence }
-        if silence.code != .unauthorised { silence.message = "'\(result.nation)' does not answer: \(silence.message)" }
         answers.silent.append((result.nation, silence))
       }
     }
     if answers.heard.isEmpty { _ = try answers.all() }
     return answers
-  }
-
-  private static func result<Value: Sendable>(
-    of question: @Sendable (Nation) async throws(QuartetError) -> Value, _ nation: Nation
-  ) async -> Swift.Result<Value, QuartetError> {
-    do {
-      return .success(try await question(nation))
-    } catch {
-      return .failure(error)
-    }
   }
 
   func reading<Value: Sendable>(
@@ -213,10 +182,8 @@ extension EncounterStore {
 
   /// Rows of a range in pages of one revision, at most `limit`.
   func scan(
-    _ range: KeyRange, of nation: Nation, asOf revision: Revision = .zero, _ timeout: Interval, limit: Int = .max,
-    _ body: (KeyValue) -> Void
+    _ range: KeyRange, of nation: Nation, asOf revision: Revision = .zero, limit: Int = .max, _ body: (KeyValue) -> Void
   ) async throws(EncounterError) {
-    let clock = Deadline(timeout)
     var count = 0
     let pages = store(of: nation).pages(RangeQuery(range: range, revision: revision), size: min(limit, 500))
     var iterator = pages.makeAsyncIterator()
@@ -233,6 +200,11 @@ extension EncounterStore {
 }
 
 extension EncounterError {
+  init(reading error: QuartetError, from nation: Nation) {
+    self.init(reading: error)
+    if code == .unavailable || code == .deadline { message = "'\(nation)' does not answer: \(message)" }
+  }
+
   init(reading error: QuartetError) {
     let codes: [QuartetError.Code: Code] = [
       .unauthorised: .unauthorised, .deadlineExceeded: .deadline, .wrongDataKeys: .wrongIndexKeys,

@@ -1,15 +1,15 @@
 package import QuartetBase
-package import QuartetClient
+import QuartetClient
 import QuartetJSON
 
 /// Finds the targets of references, and decides whether they may be shown with one person's call or record.
-package struct ReferenceTargets<Store: KeyValueStore> {
-  private var reader: RecordReader<Store>
+package struct ReferenceTargets {
+  private var reader: RecordReader
   private let subject: Access.Subject
 
   /// - Parameter store: must be allowed to read every resource, because the owner may follow from any type.
-  package init(for subject: Access.Subject, in store: EncounterStore<Store>, timeout: Interval) {
-    reader = RecordReader(store) { timeout }
+  package init(for subject: Access.Subject, in store: StoreContext, timeout: Interval) {
+    reader = RecordReader(store.allowingEachRead(timeout))
     self.subject = subject
   }
 
@@ -26,7 +26,7 @@ package struct ReferenceTargets<Store: KeyValueStore> {
 
   /// Whether the resource is about nobody, as a medicine or a clinic is, or is certainly about this person.
   package mutating func isOwnOrShared(_ resource: StoredJSON) async throws(EncounterError) -> Bool {
-    var owners: [RecordReader<Store>.Person?] = []
+    var owners: [RecordReader.Person?] = []
     if resource.type == R4.Patient.type || PatientReference(in: resource.json) != nil
       || resource.json.encounterReferred != nil
     {
@@ -34,7 +34,7 @@ package struct ReferenceTargets<Store: KeyValueStore> {
     }
     var subjects: [Access.Subject] = resource.json.contextEncounters.map { .encounter($0, near: resource.nation) }
     if resource.type == R4.Location.type {
-      subjects += try await reader.store.subjects(ofPlace: resource.id, Deadline(reader.timeout()))
+      subjects += try await reader.store.subjects(ofPlace: resource.id)
     }
     for other in subjects where other != subject { owners.append(try await person(other)) }
     guard !owners.isEmpty else { return true }
@@ -42,7 +42,7 @@ package struct ReferenceTargets<Store: KeyValueStore> {
     return owners.allSatisfy { $0 == own }
   }
 
-  private mutating func person(_ subject: Access.Subject) async throws(EncounterError) -> RecordReader<Store>.Person? {
+  private mutating func person(_ subject: Access.Subject) async throws(EncounterError) -> RecordReader.Person? {
     switch subject {
     case .everybody: return nil
     case .patient(let id, let nation): return try await reader.person(id, near: nation)

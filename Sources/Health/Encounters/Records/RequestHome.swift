@@ -2,12 +2,12 @@ package import QuartetBase
 import QuartetClient
 import QuartetModel
 
-extension EncounterStore {
+extension StoreContext {
   /// Returns the reachable nation that has executed the request, or nil if none has.
   /// - Throws: `unavailable` if a stale read shows that a partitioned nation has executed it.
-  package func home(ofRequest id: Identifier, timeout: Interval) async throws(EncounterError) -> Nation? {
+  package func home(ofRequest id: Identifier) async throws(EncounterError) -> Nation? {
     let answers = try await everywhereInReach { (store) async throws(QuartetError) in
-      try await store.get(Keys.request(id), options: ReadOptions(timeout: timeout)).value != nil
+      try await store.get(Keys.request(id), options: clock.reading).value != nil
     }
     if let home = answers.heard.first(where: \.value) { return home.nation }
     guard let away = answers.stale.first(where: \.value) else { return nil }

@@ -1,4 +1,4 @@
-package import QuartetBase
+import QuartetBase
 import QuartetClient
 import QuartetJSON
 import QuartetModel
@@ -30,38 +30,35 @@ extension SearchCandidates {
   package init(_ type: String, _ ids: [ResourceID]) { self.init(names: ids.map { (type, $0) }) }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Lists up to `limit` resources of one type that refer to the encounter, sorted by nation and id. The result's
   /// `select` drops those that were entered in error.
-  package func parts(_ type: String, of encounter: ResourceID, limit: Int, timeout: Interval)
+  package func parts(_ type: String, of encounter: ResourceID, limit: Int)
     async throws(EncounterError) -> SearchCandidates
   {
-    let clock = Deadline(timeout)
-    let others: [Nation] = try await namesakes(of: encounter, R4.Encounter.type, timeout: clock.rest)
+    let others: [Nation] = try await namesakes(of: encounter, R4.Encounter.type)
     var ranges: [Nation: [KeyRange]] = [:]
     for nation in Nation.allCases where !others.contains(nation) {
       ranges[nation] = [KeyRange(prefix: Keys.ofEncounter(encounter, type))]
     }
-    var reader = RecordReader(self) { clock.rest }
+    var reader = RecordReader(self)
     reader.listLimit = (type, limit)
     var candidates = SearchCandidates(type, try await reader.names(in: ranges).prefix(limit).map(\.id))
     candidates.select = { versions in SearchCandidates.Selection(members: versions.filter { !$0.isHidden }) }
     if ArchivableResources.types.contains(type) {
-      candidates.warnings = try await archiveWarnings(about: [encounter], timeout: clock.rest)
+      candidates.warnings = try await archiveWarnings(about: [encounter])
     }
     return candidates
   }
 
   /// Lists the resources of ``record(of:timeout:)`` as candidates, so that the caller can load them page by page.
-  package func candidates(inRecordOf patient: ResourceID, timeout: Interval) async throws(EncounterError)
+  package func candidates(inRecordOf patient: ResourceID) async throws(EncounterError)
     -> SearchCandidates
   {
-    let scanning: [Nation] = try await nationsToRebuild(timeout: timeout)
-    var search = try await RecordSearch(self, patient, withRelated: true, includesPossible: false, scanning: scanning) {
-      timeout
-    }
+    let scanning: [Nation] = try await nationsToRebuild()
+    var search = try await RecordSearch(self, patient, withRelated: true, includesPossible: false, scanning: scanning)
     var candidates: SearchCandidates = try await search.listing { _ in true }
-    let unmerged = try await unmergedRecords(of: patient, scanning: scanning, timeout: timeout)
+    let unmerged = try await unmergedRecords(of: patient, scanning: scanning)
     candidates.doubtful += unmerged.possible
     candidates.warnings += unmerged.warnings.filter { !candidates.warnings.contains($0) }
     return candidates
@@ -69,20 +66,20 @@ extension EncounterStore {
 
   /// Like ``record(of:only:timeout:)``, but returns ids for the caller to load page by page. The listing may stop once
   /// it has at least `limit` candidates. Resources that were entered in error are filtered out of the final result.
-  package func candidates(inRecordOf patient: ResourceID, only type: String, limit: Int, timeout: Interval)
+  package func candidates(inRecordOf patient: ResourceID, only type: String, limit: Int)
     async throws(EncounterError) -> SearchCandidates
   {
     if type == R4.AllergyIntolerance.type {
       // Read all allergies at once, because every page must warn about all allergies in records that may be the
       // patient's.
-      let record: PatientRecord = try await record(of: patient, only: type, timeout: timeout)
+      let record: PatientRecord = try await record(of: patient, only: type)
       let valid: [StoredJSON] = record.resources.filter { !$0.json.isEnteredInError }
       return SearchCandidates(names: valid.map { (type, $0.id) }, warnings: record.warnings, doubtful: record.doubtful)
     }
-    let scanning: [Nation] = try await nationsToRebuild(timeout: timeout)
+    let scanning: [Nation] = try await nationsToRebuild()
     var search = try await RecordSearch(
       self, patient, only: type, limit: limit, withRelated: true, scanning: scanning
-    ) { timeout }
+    )
     return try await search.listing { !$0.isEnteredInError }
   }
 }

@@ -12,7 +12,7 @@ extension StoreResources {
     }
   }
 
-  func prepared<Store>(_ reader: CheckReader<Store>) async -> StoreResources {
+  func prepared(_ reader: CheckReader) async -> StoreResources {
     let parts: [StoredJSON] = resources.compactMap { json in
       guard let type = json.resourceType, let id = ResourceID(json["id"]?.string ?? "", at: nation),
         json.encounterReferred != nil, PatientReference(in: json)?.record != nil
@@ -21,19 +21,19 @@ extension StoreResources {
     }
     guard !parts.isEmpty else { return self }
     let found = await reader.read(.callOfOtherPatient, about: parts.prefix(1).map(\.reference)) {
-      try await misfiled(among: parts, in: $0, $1)
+      try await misfiled(among: parts, in: $0)
     }
     var prepared: StoreResources = self
     prepared.misfiled = found.value ?? [:]
     return prepared
   }
 
-  private func misfiled<Store>(among parts: [StoredJSON], in store: EncounterStore<Store>, _ clock: Deadline)
+  private func misfiled(among parts: [StoredJSON], in store: StoreContext)
     async throws -> [String: ResourceID]
   {
     let calls: [ResourceID: JSONValue] = try await store.bodies(
-      R4.Encounter.type, parts.compactMap(\.json.encounterReferred), near: nation, clock)
-    var records: RecordReader<Store> = RecordReader(store) { clock.rest }
+      R4.Encounter.type, parts.compactMap(\.json.encounterReferred), near: nation)
+    var records: RecordReader = RecordReader(store)
     var found: [String: ResourceID] = [:]
     for part in parts {
       // The full comparison follows merges and links, and so is made only if the two references differ.

@@ -1,4 +1,4 @@
-package import QuartetBase
+import QuartetBase
 import QuartetClient
 package import QuartetJSON
 import QuartetModel
@@ -48,17 +48,17 @@ private struct VersionRows {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Reads the current version of a resource, or returns nil if it does not exist. The id must have its home nation
   /// set.
-  package func current(_ type: String, _ id: ResourceID, timeout: Interval) async throws(EncounterError)
+  package func current(_ type: String, _ id: ResourceID) async throws(EncounterError)
     -> StoredVersion?
   {
-    try await read([VersionRows(type, id)], timeout).first?.single()
+    try await read([VersionRows(type, id)]).first?.single()
   }
 
   /// Reads a version up to `current`, or returns nil if there is no such version.
-  package func version(_ number: UInt64, upTo current: StoredVersion, timeout: Interval) async throws(EncounterError)
+  package func version(_ number: UInt64, upTo current: StoredVersion) async throws(EncounterError)
     -> StoredVersion?
   {
     guard number != current.name.version else { return current }
@@ -67,7 +67,7 @@ extension EncounterStore {
     }
     guard (1..<current.name.version).contains(number) else { return nil }
     let rows = VersionRows(current.name.type, current.name.id, version: number)
-    guard let found = try await read([rows], timeout).first?.single() else {
+    guard let found = try await read([rows]).first?.single() else {
       throw .damaged("a version is missing from the resource's history", [current.name.reference])
     }
     return found
@@ -75,20 +75,20 @@ extension EncounterStore {
 
   /// Reads the current versions of these resources, in the given order. Each id must have its home nation set. Missing
   /// or corrupt resources are reported and omitted.
-  package func current(_ names: [(type: String, id: ResourceID)], timeout: Interval) async throws(EncounterError)
+  package func current(_ names: [(type: String, id: ResourceID)]) async throws(EncounterError)
     -> [StoredVersion]
   {
-    sound(try await read(names.map { VersionRows($0.type, $0.id) }, timeout))
+    sound(try await read(names.map { VersionRows($0.type, $0.id) }))
   }
 
   /// Reads versions of one resource up to `current`, in the order of `numbers`. Missing or corrupt versions are
   /// reported and omitted.
-  package func versions(_ numbers: [UInt64], upTo current: StoredVersion, timeout: Interval)
+  package func versions(_ numbers: [UInt64], upTo current: StoredVersion)
     async throws(EncounterError) -> [StoredVersion]
   {
     let older = numbers.filter { $0 < current.name.version }
     let wanted = older.map { VersionRows(current.name.type, current.name.id, version: $0) }
-    let found = sound(try await read(wanted, timeout)) + [current]
+    let found = sound(try await read(wanted)) + [current]
     return numbers.compactMap { number in found.first { $0.name.version == number } }
   }
 
@@ -101,8 +101,7 @@ extension EncounterStore {
     }
   }
 
-  private func read(_ wanted: [VersionRows], _ timeout: Interval) async throws(EncounterError) -> [VersionRows] {
-    let clock = Deadline(timeout)
+  private func read(_ wanted: [VersionRows]) async throws(EncounterError) -> [VersionRows] {
     var found = wanted
     for nation in Nation.allCases {
       let places = wanted.indices.filter { wanted[$0].id.home == nation }
@@ -120,10 +119,10 @@ extension EncounterStore {
   }
 
   /// Returns the appointment that is booked in a slot. The slot's id must have its home nation set.
-  package func holder(ofSlot slot: ResourceID, timeout: Interval) async throws(EncounterError) -> ResourceID? {
+  package func holder(ofSlot slot: ResourceID) async throws(EncounterError) -> ResourceID? {
     guard let nation = slot.home else { return nil }
     let row = try await reading { () async throws(QuartetError) in
-      try await store(of: nation).get(Keys.holder(ofSlot: slot), options: ReadOptions(timeout: timeout)).value
+      try await store(of: nation).get(Keys.holder(ofSlot: slot), options: clock.reading).value
     }
     guard let row else { return nil }
     let appointment = row.holder(R4.Appointment.type, at: nation)

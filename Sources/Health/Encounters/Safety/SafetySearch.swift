@@ -1,47 +1,50 @@
-public import QuartetBase
+import QuartetBase
 import QuartetClient
 import QuartetJSON
 import QuartetModel
 
-extension EncounterStore {
-  /// Returns the safety summary of a call. Its `gaps` list the parts that could not be read because of missing
-  /// permissions, corruption or a timeout.
-  ///
-  /// - Throws: if the call itself cannot be read.
-  public func safetySummary(of encounter: ResourceID, timeout: Interval = .seconds(5)) async throws(EncounterError)
+extension StoreContext {
+  package func safetySummary(of encounter: ResourceID) async throws(EncounterError)
     -> PatientRecord.SafetySummary
   {
-    let clock = Deadline(timeout)
-    let call = try await read(R4.Encounter.self, encounter, includingHidden: true, timeout: clock.rest)
-    return await safetySummary(about: .call(call.id), adding: SafetySummary.Source.allCases, clock)
+    let id = try await locate(R4.Encounter.type, encounter)
+    let store = await readingAhead(for: .call(id), SafetySummary.Source.allCases)
+    _ = try await store.read(R4.Encounter.self, id, includingHidden: true)
+    return await store.safetySummary(about: .call(id), adding: SafetySummary.Source.allCases)
   }
 
-  /// Returns the safety summary for the call of a prescription item, or for the item's patient if it has no call.
-  public func safetySummary(ofItem item: ResourceID, timeout: Interval = .seconds(5)) async throws(EncounterError)
+  package func safetySummary(ofItem item: ResourceID) async throws(EncounterError)
     -> PatientRecord.SafetySummary
   {
-    let clock = Deadline(timeout)
-    let found = try await read(R4.MedicationRequest.self, item, includingHidden: true, timeout: clock.rest)
-    let subject: SafetySummarySubject = await subject(ofOrder: found.resource.json, in: found.nation, clock)
-    return await safetySummary(about: subject, adding: SafetySummary.Source.allCases, clock)
+    let found = try await read(R4.MedicationRequest.self, item, includingHidden: true)
+    let subject: SafetySummarySubject = await subject(ofOrder: found.resource.json, in: found.nation)
+    return await safetySummary(about: subject, adding: SafetySummary.Source.allCases)
   }
 
   /// Runs the search that safety summaries, pharmacy lists and the operations' allergy warnings all share. Failures
   /// become gaps in the summary. The search uses only the indexes, so it never waits for a full scan.
   func safetySummary(
-    about subject: SafetySummarySubject, adding extras: [SafetySummary.Source], _ clock: Deadline
+    about subject: SafetySummarySubject, adding extras: [SafetySummary.Source]
   ) async
     -> SafetySummary
   {
-    var search = SafetySearch(store: self, subject: subject, extras: extras)
-    await search.run(clock)
+    var search = SafetySearch(store: await readingAhead(for: subject, extras), subject: subject, extras: extras)
+    await search.run()
     return search.summary
+  }
+
+  package func readingAhead(for subject: SafetySummarySubject, _ extras: [SafetySummary.Source]) async -> StoreContext {
+    let subjects: [Access.Subject?] = [
+      subject.call.map { .encounter($0, near: subject.home) }, subject.patient.map { .patient($0, near: subject.home) },
+    ]
+    return await readingAhead(
+      about: subjects.compactMap(\.self), .record(types: [R4.AllergyIntolerance.type] + extras.map(\.rawValue)))
   }
 
   /// Returns the patient and call to check for an order. If the call was relinked, this is the call's new patient, even
   /// if the order still refers to the old one.
-  func subject(ofOrder order: JSONValue, in home: Nation, _ clock: Deadline) async -> SafetySummarySubject {
-    let standing: PatientLinkStatus = await standings(of: [(order, home)], clock)[0]
+  func subject(ofOrder order: JSONValue, in home: Nation) async -> SafetySummarySubject {
+    let standing: PatientLinkStatus = await standings(of: [(order, home)])[0]
     return SafetySummarySubject(ofOrder: standing.subject.map(order.naming) ?? order, in: home)
   }
 }
@@ -51,7 +54,7 @@ extension CheckReader {
   func safetySummary(about subject: SafetySummarySubject, adding extras: [SafetySummary.Source], for check: Check) async
     -> SafetySummary
   {
-    let result = await read(check) { await $0.safetySummary(about: subject, adding: extras, $1) }
+    let result = await read(check) { await $0.safetySummary(about: subject, adding: extras) }
     var summary: SafetySummary = result.value ?? SafetySummary()
     if case .found = result { return summary }
     if summary.gaps.isEmpty {
@@ -62,7 +65,7 @@ extension CheckReader {
 }
 
 /// The patient and call that a safety summary is about.
-struct SafetySummarySubject: Hashable, Sendable {
+package struct SafetySummarySubject: Hashable, Sendable {
   var home: Nation
   /// The call, if any. If other calls were cancelled as duplicates of this one, the search treats their patient records
   /// as possibly the same person's.
@@ -70,7 +73,7 @@ struct SafetySummarySubject: Hashable, Sendable {
   /// The patient, or nil to use the call's patient.
   var patient: ResourceID?
 
-  static func call(_ id: ResourceID) -> SafetySummarySubject {
+  package static func call(_ id: ResourceID) -> SafetySummarySubject {
     SafetySummarySubject(home: id.home ?? .england, call: id)
   }
 }
@@ -86,23 +89,22 @@ extension SafetySummarySubject {
 
 /// Builds a ``SafetySummary``. The search first reads the patient's related records and their allergies. It then reads
 /// each further resource type separately, so that a failure leaves a gap in that part only.
-struct SafetySearch<Store: KeyValueStore> {
-  private typealias Records = RecordSearch<AnsweringKeyspace<Store>>
+struct SafetySearch {
 
-  let store: EncounterStore<Store>
+  let store: StoreContext
   let subject: SafetySummarySubject
   let extras: [SafetySummary.Source]
   private(set) var summary: SafetySummary = SafetySummary()
   private var call: R4.Encounter?
 
-  init(store: EncounterStore<Store>, subject: SafetySummarySubject, extras: [SafetySummary.Source]) {
+  init(store: StoreContext, subject: SafetySummarySubject, extras: [SafetySummary.Source]) {
     self.store = store
     self.subject = subject
     self.extras = extras
   }
 
-  mutating func run(_ clock: Deadline) async {
-    do { try await search(clock) } catch { noteGap(Self.reason(for: error)) }
+  mutating func run() async {
+    do { try await search() } catch { noteGap(Self.reason(for: error)) }
     summary.alerts += (call?.statedAlerts ?? []).filter { !summary.alerts.contains($0) }
   }
 
@@ -132,11 +134,11 @@ struct SafetySearch<Store: KeyValueStore> {
     if !summary.gaps.contains(gap) { summary.gaps.append(gap) }
   }
 
-  private mutating func search(_ clock: Deadline) async throws(EncounterError) {
-    let store: EncounterStore<Store> = store
+  private mutating func search() async throws(EncounterError) {
+    let store: StoreContext = store
     let subject: SafetySummarySubject = subject
-    async let reading = Self.rows(ofCallIn: subject, from: store, clock)
-    let indexes: Answers<Bool> = try await store.indexGaps(timeout: min(clock.rest / 2, .seconds(1)))
+    async let reading = Self.rows(ofCallIn: subject, from: store)
+    let indexes: Answers<Bool> = try await store.within(min(store.timeout / 2, .seconds(1))).indexGaps()
     take(callRows: await reading)
     guard let patient = summary.patient else { return noteGap("no patient record was found") }
     summary.silent = indexes.silent.map(\.nation)
@@ -150,21 +152,24 @@ struct SafetySearch<Store: KeyValueStore> {
     // search again without those nations.
     if !indexes.stale.isEmpty {
       let old = store.without(summary.silent, lastKnown: indexes.stale.map(\.nation))
-      if (try? await read(patient, from: old, Deadline(clock.rest / 2))) != nil { return }
+      let attempt = await outcome { try await read(patient, from: old.within(store.timeout / 2)) }
+      if case .success = attempt { return }
     }
-    try await read(patient, from: store.without(summary.silent), clock)
+    try await read(patient, from: store.without(summary.silent))
   }
 
   /// Returns three rows: the call's current body, and the body and head (metadata) of its first version. Returns nil if
   /// the read fails.
-  private static func rows(ofCallIn subject: SafetySummarySubject, from store: EncounterStore<Store>, _ clock: Deadline)
+  private static func rows(ofCallIn subject: SafetySummarySubject, from store: StoreContext)
     async
     -> [KeyValue?]?
   {
     guard let id = subject.call else { return [nil, nil, nil] }
     let type: String = R4.Encounter.type
     let keys: [Key] = [Keys.body(type, id), Keys.oldBody(type, id, 1), Keys.oldHead(type, id, 1)]
-    return try? await store.store(of: id.home ?? subject.home).get(keys, options: clock.reading).value
+    return await store.unlessFailed {
+      try await store.store(of: id.home ?? subject.home).get(keys, options: store.clock.reading).value
+    }
   }
 
   private mutating func take(callRows rows: [KeyValue?]?) {
@@ -185,17 +190,16 @@ struct SafetySearch<Store: KeyValueStore> {
 
   /// Reads the patient's allergies and the other requested parts into `summary`. If this throws, `summary` is
   /// unchanged.
-  private mutating func read(_ id: ResourceID, from source: EncounterStore<AnsweringKeyspace<Store>>, _ clock: Deadline)
+  private mutating func read(_ id: ResourceID, from source: StoreContext)
     async throws(EncounterError)
   {
-    let damage = CorruptRowLog()
-    let source = source.reportingDamage { damage.note($0) }
-    let patient: ResourceID = try await source.locate(R4.Patient.type, id, near: subject.home, timeout: clock.rest)
-    var records = try await Records(
+    let (source, gaps) = source.observed()
+    let patient: ResourceID = try await source.locate(R4.Patient.type, id, near: subject.home)
+    var records = try await RecordSearch(
       source, patient, only: R4.AllergyIntolerance.type, withRelated: true, suspected: call?.duplicatePatients ?? [],
       scanning: []
-    ) { clock.rest }
-    if !extras.isEmpty { await records.prefetchIndexes(of: [R4.AllergyIntolerance.type] + extras.map(\.rawValue)) }
+    )
+
     var allergies = PatientRecord(patient: patient, resources: [], doubtful: [])
     do throws(EncounterError) {
       allergies = try await records.record()
@@ -217,11 +221,13 @@ struct SafetySearch<Store: KeyValueStore> {
         "some records could not be confirmed as this patient's",
         about: Array(allergies.doubtful.prefix(SafetySummary.namedMax)))
     }
-    for extra in extras { await read(extra, from: &records, clock) }
-    if let row = damage.rows.first { noteGap("the row \(row) is corrupt") }
+    // The allergies came first, so that they never wait for the indexes of a frequent caller's calls.
+    if !extras.isEmpty { await records.prefetch(extras.map(\.rawValue)) }
+    for extra in extras { await read(extra, from: &records) }
+    if let row = gaps.damaged.first { noteGap("the row \(row) is corrupt") }
   }
 
-  private mutating func read(_ extra: SafetySummary.Source, from records: inout Records, _ clock: Deadline) async {
+  private mutating func read(_ extra: SafetySummary.Source, from records: inout RecordSearch) async {
     do throws(EncounterError) {
       let found: PatientRecord = try await records.record(only: extra.rawValue)
       let entries: [RecordEntry] = found.entries.filter { !$0.resource.json.isEnteredInError }
@@ -237,7 +243,7 @@ struct SafetySearch<Store: KeyValueStore> {
         noteGap(Self.withheldDuplicate, in: .medicines)
       }
       guard !entries.isEmpty else { return }
-      let now: Instant = await store.now(orElse: store.clock(), of: subject.home, within: clock) ?? store.clock()
+      let now: Instant = await store.now(orElse: store.localTime(), of: subject.home) ?? store.localTime()
       let since: Instant = now.adding(seconds: -SafetySummary.recentDays * 86_400)
       if extra == .calls {
         summary.take(calls: entries.filter { $0.resource.id != subject.call }, since: since)
@@ -247,7 +253,7 @@ struct SafetySearch<Store: KeyValueStore> {
         summary.items += entries.filter {
           extra == .items || R4.MedicationDispense(json: $0.resource.json)?.isSupplyWithoutPrescription == true
         }
-        let duplicates: [RecordReader<AnsweringKeyspace<Store>>.Record] = records.related.filter(\.isSuspected).map(
+        let duplicates: [RecordReader.Record] = records.related.filter(\.isSuspected).map(
           \.record)
         let open: [ResourceID] = duplicates.filter { !$0.resource.alerts.contains(.restricted) }.map(\.id)
         let supplied: Set<String> = summary.suppliedItems
@@ -256,9 +262,9 @@ struct SafetySearch<Store: KeyValueStore> {
             && !$0.resource.json.isOrdinaryDispense(ofAnyOf: supplied)
         }
         let ids: [ResourceID] = recent.compactMap { $0.resource.json["medicationReference"]?.referenced("Medication") }
-        let source: EncounterStore<AnsweringKeyspace<Store>> = store.without(summary.silent)
-        let named = try? await source.bodies("Medication", ids, near: subject.home, clock)
-        let standings = await source.standings(ofOrders: recent.map { ($0.resource.json, $0.resource.nation) }, clock)
+        let source: StoreContext = store.without(summary.silent)
+        let named = await store.unlessFailed { try await source.bodies("Medication", ids, near: subject.home) }
+        let standings = await source.standings(ofOrders: recent.map { ($0.resource.json, $0.resource.nation) })
         summary.take(medicines: recent, standings, medications: named ?? [:], at: now)
       }
     } catch {
@@ -266,7 +272,7 @@ struct SafetySearch<Store: KeyValueStore> {
       noteGap(lacksRole ? SafetySummary.lackOfRole : Self.reason(for: error), in: extra.part)
       guard MedicineCheck.sources.contains(extra) else { return }
       // A caller without permission to read the items can still list their ids, because every role may read the index.
-      if error.code == .unauthorised, let names = try? await records.candidates() {
+      if error.code == .unauthorised, let names = await store.unlessFailed({ try await records.candidates() }) {
         summary.unreadableItems += names.map(\.description)
       } else {
         let noun: String = extra == .items ? "prescriptions" : "supplies"

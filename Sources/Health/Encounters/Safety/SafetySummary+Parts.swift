@@ -3,8 +3,8 @@ package import QuartetJSON
 
 // Turns the resources that a search has found into the parts of a summary.
 extension SafetySummary {
-  mutating func take<Store>(
-    records own: RecordReader<Store>.Record?, related others: [RecordReader<Store>.RelatedPatient]
+  mutating func take(
+    records own: RecordReader.Record?, related others: [RecordReader.RelatedPatient]
   ) {
     let certain: [R4.Patient] = ([own].compactMap(\.self) + others.filter(\.isCertain).map(\.record)).map(\.resource)
     alerts = [.deceased, .restricted, .beingErased].filter { alert in certain.contains { $0.alerts.contains(alert) } }

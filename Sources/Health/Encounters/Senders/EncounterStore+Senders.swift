@@ -1,4 +1,4 @@
-package import QuartetBase
+import QuartetBase
 import QuartetClient
 package import QuartetJSON
 import QuartetModel
@@ -69,13 +69,13 @@ package struct ResourcesBySenderID: Sendable {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Resolves a sender's ids and identifiers to stored resources. An id also matches a resource that is stored under
   /// that id.
   ///
   /// For a nation without a quorum, falls back to a stale read, so that it does not block writes in other nations.
   /// - Parameter needsAllNations: if true, throws when even the stale read of a nation fails.
-  package func lookUp(_ names: [SourceID], of sender: ResourceSender, needsAllNations: Bool, timeout: Interval)
+  package func lookUp(_ names: [SourceID], of sender: ResourceSender, needsAllNations: Bool)
     async throws(EncounterError) -> [ResourcesBySenderID]
   {
     guard !names.isEmpty else { return [] }
@@ -100,12 +100,12 @@ extension EncounterStore {
         }
       }
     }
-    try await readMatches(in: &found, names, timeout: timeout)
+    try await readMatches(in: &found, names)
     for place in names.indices { found[place].keepCurrentMatches(of: names[place], sender) }
     return found
   }
 
-  private func readMatches(in found: inout [ResourcesBySenderID], _ names: [SourceID], timeout: Interval)
+  private func readMatches(in found: inout [ResourcesBySenderID], _ names: [SourceID])
     async throws(EncounterError)
   {
     let all: [(name: Int, match: Int)] = found.indices.flatMap { name in found[name].matches.indices.map { (name, $0) }
@@ -114,11 +114,11 @@ extension EncounterStore {
       let places: [(name: Int, match: Int)] = all.filter { found[$0].matches[$1].record.home == nation }
       guard !places.isEmpty else { continue }
       let resources: [CurrentAndFirstVersion?] = try await stored(
-        places.map { (names[$0].type, found[$0].matches[$1].record) }, at: nation, timeout: timeout)
+        places.map { (names[$0].type, found[$0].matches[$1].record) }, at: nation)
       for ((name, match), resource) in zip(places, resources) {
         found[name].matches[match].json = resource?.body
         guard let resource, R4.Patient(json: resource.body)?.replacedBy != nil,
-          let survivor = try await active(found[name].matches[match].record, timeout: timeout)
+          let survivor = try await active(found[name].matches[match].record)
         else { continue }
         found[name].matches[match].survivor = survivor
       }

@@ -3,14 +3,14 @@ import QuartetClient
 package import QuartetJSON
 import QuartetModel
 
-extension EncounterStore {
+extension StoreContext {
   /// Warns of a sender's new resources whose id an import gave to a resource of the same patient. The import was then
   /// most likely the sender's own history, and has not been adopted.
-  package func warningsOfImportedDuplicates(among entries: [ReceiveResources.Entry], timeout: Interval) async
+  package func warningsOfImportedDuplicates(among entries: [ReceiveResources.Entry]) async
     -> [EncounterWarning]
   {
     let new: [ReceiveResources.Entry] = entries.filter { $0.action == .create }
-    let reader: CheckReader<Store> = CheckReader(self, home: new.first?.record.home, Deadline(timeout))
+    let reader: CheckReader = CheckReader(self, home: new.first?.record.home, Deadline(timeout))
     var found: [EncounterWarning] = await withTaskGroup(of: EncounterWarning?.self) { group in
       for entry in new {
         let patient: ResourceID? = PatientReference(in: entry.json)?.record
@@ -19,7 +19,7 @@ extension EncounterStore {
         else { continue }
         group.addTask {
           await reader.read(.importedDuplicates) {
-            try await $0.warning(ofDuplicate: entry, called: name, timeout: $1.rest)
+            try await $0.allowingEachRead($0.timeout).warning(ofDuplicate: entry, called: name)
           }.value ?? nil
         }
       }
@@ -30,10 +30,10 @@ extension EncounterStore {
     return found
   }
 
-  private func warning(ofDuplicate entry: ReceiveResources.Entry, called name: SourceID, timeout: Interval) async throws
+  private func warning(ofDuplicate entry: ReceiveResources.Entry, called name: SourceID) async throws
     -> EncounterWarning?
   {
-    let source: String? = try await importSource(using: name, in: entry.record.home ?? .england, timeout: timeout) {
+    let source: String? = try await importSource(using: name, in: entry.record.home ?? .england) {
       _, imported in
       name.type == R4.Patient.type
         ? PersonIdentity(patient: entry.json).isCertainly(PersonIdentity(patient: imported))
@@ -48,10 +48,10 @@ extension EncounterStore {
 
   /// Returns the source of an import that gave a sender's id to a resource for which `isSame` holds.
   package func importSource(
-    using name: SourceID, in nation: Nation, timeout: Interval, where isSame: (ResourceID, JSONValue) -> Bool
+    using name: SourceID, in nation: Nation, where isSame: (ResourceID, JSONValue) -> Bool
   ) async throws(EncounterError) -> String? {
     var imports: [(source: String, record: ResourceID)] = []
-    try await scan(Keys.records(of: secrets.code(ofID: name.id, type: name.type)), of: nation, timeout, limit: 64) {
+    try await scan(Keys.records(of: secrets.code(ofID: name.id, type: name.type)), of: nation, limit: 64) {
       row in
       guard let mapping = SourceIDMappingRow(row.value?.bytes ?? []), let record = mapping.record,
         !mapping.source.isEmpty,
@@ -61,7 +61,7 @@ extension EncounterStore {
     }
     guard !imports.isEmpty else { return nil }
     let resources: [CurrentAndFirstVersion?] = try await stored(
-      imports.map { (name.type, $0.record) }, at: nation, timeout: timeout)
+      imports.map { (name.type, $0.record) }, at: nation)
     for case (let mapping, let resource?) in zip(imports, resources) where isSame(mapping.record, resource.body) {
       return mapping.source
     }

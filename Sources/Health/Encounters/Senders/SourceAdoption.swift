@@ -7,7 +7,7 @@ import QuartetModel
 ///
 /// An id or identifier that the sender already uses for another resource keeps that meaning, and is reported. The work
 /// is idempotent, so an interrupted run is finished by another.
-package struct SourceAdoption<Store: KeyValueStore>: Sendable {
+package struct SourceAdoption: Sendable {
   /// Two resources that have the same id or identifier. The id itself is stored only as a keyed hash.
   package struct Conflict: Hashable, Sendable {
     package let imported: String
@@ -29,7 +29,7 @@ package struct SourceAdoption<Store: KeyValueStore>: Sendable {
   private static var rowsPerTransaction: Int { 120 }
   private static var identifiersMax: Int { 100 }
 
-  private let store: EncounterStore<Store>
+  private let store: StoreContext
   private let source: String
   private let sender: ResourceSender
   private let agent: Agent
@@ -38,7 +38,7 @@ package struct SourceAdoption<Store: KeyValueStore>: Sendable {
   package var isUndo: Bool = false
 
   package init(
-    of source: String, by sender: ResourceSender, in store: EncounterStore<Store>, as agent: Agent, timeout: Interval
+    of source: String, by sender: ResourceSender, in store: StoreContext, as agent: Agent, timeout: Interval
   ) {
     self.store = store
     self.source = String(source.trimmingPrefix(SourceID.base))
@@ -177,7 +177,7 @@ package struct SourceAdoption<Store: KeyValueStore>: Sendable {
     try await withThrowingTaskGroup(of: Void.self) { group in
       for operation in operations {
         group.addTask {
-          try await store.perform(operation, as: Request(by: agent, at: store.clock(), deadline: timeout))
+          try await store.perform(operation, as: Request(by: agent, at: store.localTime(), deadline: timeout))
         }
       }
       try await group.waitForAll()

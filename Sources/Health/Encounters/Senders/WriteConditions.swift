@@ -1,4 +1,4 @@
-package import QuartetBase
+import QuartetBase
 package import QuartetIdentifiers
 package import QuartetJSON
 
@@ -64,36 +64,36 @@ extension ResourceSender {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Returns a patient's resources of one type, against which conditions are matched.
-  package func conditionTargets(_ type: String, of patient: ResourceID, timeout: Interval) async throws(EncounterError)
+  package func conditionTargets(_ type: String, of patient: ResourceID) async throws(EncounterError)
     -> [(id: ResourceID, json: JSONValue)]
   {
     guard type == R4.Encounter.type else {
-      return try await record(of: patient, only: type, withRelated: false, timeout: timeout).resources.map {
+      return try await record(of: patient, only: type, withRelated: false).resources.map {
         (ResourceID($0.id.text, at: $0.nation) ?? $0.id, $0.json)
       }
     }
     let callsMax: Int = 10_000
     let sliceLength: Int = 200
     let calls: [EncounterFound] = try await encountersAndWarnings(
-      of: patient, limit: callsMax, withCertain: false, timeout: timeout
+      of: patient, limit: callsMax, withCertain: false
     ).calls
     var found: [(id: ResourceID, json: JSONValue)] = []
     for start in stride(from: 0, to: calls.count, by: sliceLength) {
       let names: [(String, ResourceID)] = calls[start...].prefix(sliceLength).map { (type, $0.encounter) }
-      found += try await current(names, timeout: timeout).map { ($0.name.id, $0.json) }
+      found += try await current(names).map { ($0.name.id, $0.json) }
     }
     return found
   }
 
   /// Returns a patient's resources of one type from all callers, keyed by identifier. A conditional write searches these
   /// if the sender's own index has no match.
-  package func lookUp(_ type: String, inRecordOf patient: ResourceID, for sender: ResourceSender, timeout: Interval)
+  package func lookUp(_ type: String, inRecordOf patient: ResourceID, for sender: ResourceSender)
     async throws(EncounterError) -> [SourceID: ResourcesBySenderID]
   {
     var lookups: [SourceID: ResourcesBySenderID] = [:]
-    for (id, json) in try await conditionTargets(type, of: patient, timeout: timeout) where !json.isEnteredInError {
+    for (id, json) in try await conditionTargets(type, of: patient) where !json.isEnteredInError {
       var match: ResourcesBySenderID.Match = ResourcesBySenderID.Match(id)
       match.json = json
       for name in Set(sender.names(ofIdentifiersIn: json)) {

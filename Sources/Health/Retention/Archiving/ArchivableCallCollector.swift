@@ -60,7 +60,7 @@ struct ArchiveAgeLimit: Sendable {
 }
 
 /// Decides whether calls can be archived, and collects their rows for one archive file.
-final class ArchivableCallCollector<Store: ChangeSource>: Sendable {
+final class ArchivableCallCollector: Sendable {
   struct Call: Sendable {
     let address: ResourceAddress
     var rows: RowSet
@@ -73,13 +73,13 @@ final class ArchivableCallCollector<Store: ChangeSource>: Sendable {
   /// The limit on access log entries collected per patient. The rest are archived with a later call.
   private static var readsMax: Int { 5_000 }
 
-  private let cluster: RetentionClient<Store>
+  private let cluster: RetentionClient
   private let limit: ArchiveAgeLimit
   /// Caches each patient's access log, so that it is read only once for a patient with many calls.
   private let accessLogs: Mutex<[ResourceAddress: Task<RowSet, any Error>]> = Mutex([:])
   private let takenReads: Mutex<Set<RowAddress>> = Mutex([])
 
-  init(_ cluster: RetentionClient<Store>, _ limit: ArchiveAgeLimit) {
+  init(_ cluster: RetentionClient, _ limit: ArchiveAgeLimit) {
     self.cluster = cluster
     self.limit = limit
   }
@@ -133,8 +133,8 @@ final class ArchivableCallCollector<Store: ChangeSource>: Sendable {
       throw ArchiveSkipReason.work(.call)
     }
     for part in parts {
-      let isOwn: Bool = try await cluster.store.namesPatient(
-        of: encounter, in: call.address.nation, part.json, in: part.address.nation, timeout: cluster.timeout)
+      let isOwn: Bool = try await cluster.store.within(cluster.timeout).namesPatient(
+        of: encounter, in: call.address.nation, part.json, in: part.address.nation)
       guard isOwn else { throw ArchiveSkipReason.otherPatient }
     }
   }
@@ -148,7 +148,7 @@ final class ArchivableCallCollector<Store: ChangeSource>: Sendable {
     let versions: [JSONValue] = call.oldBodies.compactMap(rows.json) + [call.json]
     for case (let id?, let naming) in Dictionary(grouping: versions, by: { R4.Encounter(json: $0)?.patient }) {
       guard
-        try await cluster.store.namesPatient(of: encounter, in: home, naming[0], in: home, timeout: cluster.timeout),
+        try await cluster.store.within(cluster.timeout).namesPatient(of: encounter, in: home, naming[0], in: home),
         let patient = try await locate(id, near: home)
       else { continue }
       rows.add(try await cluster.read([patient.body]))
@@ -162,8 +162,8 @@ final class ArchivableCallCollector<Store: ChangeSource>: Sendable {
 
   private func locate(_ patient: ResourceID, near nation: Nation) async throws(EncounterError) -> ResourceAddress? {
     do {
-      let id: ResourceID = try await cluster.store.locate(
-        R4.Patient.type, patient, near: nation, timeout: cluster.timeout)
+      let id: ResourceID = try await cluster.store.within(cluster.timeout).locate(
+        R4.Patient.type, patient, near: nation)
       return ResourceAddress(R4.Patient.type, id, in: id.home ?? nation)
     } catch  where error.code == .notFound || error.code == .conflict {
       // An imported call may refer to a patient who is not stored in the cluster.

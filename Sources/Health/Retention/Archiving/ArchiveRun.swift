@@ -56,9 +56,9 @@ extension RetentionClient {
     guard options.age >= ArchiveOptions.ageMin else {
       throw EncounterError(.invalid, "calls must be at least seven days old to be archived")
     }
-    try await store.requireOwnKeys(timeout: timeout)
+    try await store.within(timeout).requireOwnKeys()
     if let name = try await text(RetentionJobKeys.lastFile) { try storage.requireMounted(latest: name) }
-    func run(_ job: RetentionJob<Store>?) async throws -> ArchiveReport {
+    func run(_ job: RetentionJob?) async throws -> ArchiveReport {
       try await ArchiveRun(self, job, storage, options, progress: progress).run()
     }
     return try await options.isPlan ? run(nil) : RetentionJob.run(in: self, run)
@@ -69,21 +69,21 @@ extension RetentionClient {
 ///
 /// A row is deleted from the cluster only after its file has been written to both directories and read back. The run
 /// holds the rows of one file in memory at a time.
-final class ArchiveRun<Store: ChangeSource> {
+final class ArchiveRun {
   static var fileBytes: Int { 24 << 20 }
 
-  let cluster: RetentionClient<Store>
+  let cluster: RetentionClient
   let options: ArchiveOptions
   let limit: ArchiveAgeLimit
   /// The job through which the run writes to the cluster. Nil in a dry run.
-  let job: RetentionJob<Store>?
+  let job: RetentionJob?
   var pace: JobRateLimiter
   var report: ArchiveReport = ArchiveReport() { didSet { progress(report) } }
   private let storage: ArchiveStorage
   private let progress: (ArchiveReport) -> Void
 
   fileprivate init(
-    _ cluster: RetentionClient<Store>, _ job: RetentionJob<Store>?, _ storage: ArchiveStorage,
+    _ cluster: RetentionClient, _ job: RetentionJob?, _ storage: ArchiveStorage,
     _ options: ArchiveOptions,
     progress: @escaping (ArchiveReport) -> Void
   ) async throws {
@@ -110,7 +110,7 @@ final class ArchiveRun<Store: ChangeSource> {
   }
 
   fileprivate func run() async throws -> ArchiveReport {
-    var comparison: InventoryComparison<Store> = InventoryComparison(cluster, job, storage)
+    var comparison: InventoryComparison = InventoryComparison(cluster, job, storage)
     report.comparison = try await comparison.run(at: limit.now) { found in
       report.comparison.files = found.files
       report.problems += found.problems.dropFirst(report.problems.count)
@@ -146,7 +146,7 @@ final class ArchiveRun<Store: ChangeSource> {
   }
 
   /// Writes a new archive file and returns its name. Once this returns, its rows may be deleted from the cluster.
-  func write(_ contents: ArchiveContents, _ job: RetentionJob<Store>) async throws -> String {
+  func write(_ contents: ArchiveContents, _ job: RetentionJob) async throws -> String {
     let name: String = ArchiveFile.newName(at: limit.now)
     // Stop if another job has taken over. An erasure that is already running would miss this new file.
     try await job.requireFence()

@@ -8,8 +8,8 @@ import QuartetWire
 ///
 /// The sweep reads encounters in the order of their last change, starting at the previous run's cursor. It then retries
 /// the calls that earlier runs had to keep. This avoids scanning years of already archived calls each night.
-final class CallArchiver<Store: ChangeSource> {
-  private typealias Call = ArchivableCallCollector<Store>.Call
+final class CallArchiver {
+  private typealias Call = ArchivableCallCollector.Call
 
   private static var pageSize: Int { 100 }
   /// Calls are read concurrently because each takes about 30 round trips, of a few milliseconds each between nations.
@@ -18,19 +18,19 @@ final class CallArchiver<Store: ChangeSource> {
   /// writes on every node.
   private static var concurrentMoves: Int { 3 }
 
-  private let owner: ArchiveRun<Store>
+  private let owner: ArchiveRun
   private let nation: Nation
-  private var survey: ArchivableCallCollector<Store>
+  private var survey: ArchivableCallCollector
   private var collected: [Call] = []
   private var collectedBytes: Int = 0
 
-  init(_ owner: ArchiveRun<Store>, _ nation: Nation) {
+  init(_ owner: ArchiveRun, _ nation: Nation) {
     self.owner = owner
     self.nation = nation
     survey = ArchivableCallCollector(owner.cluster, owner.limit)
   }
 
-  private var cluster: RetentionClient<Store> { owner.cluster }
+  private var cluster: RetentionClient { owner.cluster }
 
   func run() async throws {
     let start: Origin = try await cluster.firstChange(in: nation, after: .zero).origin
@@ -105,7 +105,7 @@ final class CallArchiver<Store: ChangeSource> {
       case .failure(let reason): try await keep(address, reason)
       }
     }
-    if collected.count == owner.options.callsPerFile || collectedBytes >= ArchiveRun<Store>.fileBytes {
+    if collected.count == owner.options.callsPerFile || collectedBytes >= ArchiveRun.fileBytes {
       try await moveCollected()
     }
     if calls.count > room { try await collect(Array(calls.dropFirst(room))) }

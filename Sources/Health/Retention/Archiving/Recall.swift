@@ -13,14 +13,15 @@ package struct RecallReport: Sendable {
 extension RetentionClient {
   /// Restores all of a patient's archived calls to the cluster, including those of merged and related records.
   package func recall(patient: ResourceID, from storage: ArchiveStorage) async throws -> RecallReport {
-    _ = try await store.read(R4.Patient.self, patient, includingHidden: true, timeout: timeout)
-    return try await recall(store.searchScope(of: patient, timeout: timeout).calls.map(\.address), from: storage)
+    _ = try await store.within(timeout).read(R4.Patient.self, patient, includingHidden: true)
+    return try await recall(
+      store.allowingEachRead(timeout).searchScope(of: patient).calls.map(\.address), from: storage)
   }
 
   /// Restores the calls that are archived in one file, and the resources of its other calls that the cluster lacks.
   package func recall(file: String, from storage: ArchiveStorage) async throws -> RecallReport {
     let name: String = try ArchiveFile.name(in: file)
-    try await store.requireOwnKeys(timeout: timeout)
+    try await store.within(timeout).requireOwnKeys()
     let check: ContentCheck = try await ContentCheck(storage.read(name), named: name, in: self)
     return try await recall(check.archived + check.incomplete, file: name, from: storage)
   }
@@ -31,8 +32,8 @@ extension RetentionClient {
   package func recall(encounter: ResourceID, file: String? = nil, from storage: ArchiveStorage) async throws
     -> RecallReport
   {
-    let found: Found<R4.Encounter> = try await store.read(
-      R4.Encounter.self, encounter, includingHidden: true, timeout: timeout)
+    let found: Found<R4.Encounter> = try await store.within(timeout).read(
+      R4.Encounter.self, encounter, includingHidden: true)
     return try await recall(
       [ResourceAddress(R4.Encounter.type, found.id, in: found.nation)], file: file.map(ArchiveFile.name(in:)),
       from: storage)
@@ -47,7 +48,7 @@ extension RetentionClient {
       }
     }
     var report: RecallReport = RecallReport()
-    try await store.requireOwnKeys(timeout: timeout)
+    try await store.within(timeout).requireOwnKeys()
     // Return early if nothing is archived, because starting a job would abort any running archive job.
     guard try await !callsByFile().isEmpty else { return report }
     let today: String = ArchiveFile.day(of: "\(try await now())")

@@ -6,7 +6,7 @@ import QuartetModel
 
 extension RetentionJob {
   /// Replaces a call with its stub. If the call has changed since it was read, restores all its rows and returns false.
-  func archive(_ call: ArchivableCallCollector<Store>.Call, in file: String) async throws -> Bool {
+  func archive(_ call: ArchivableCallCollector.Call, in file: String) async throws -> Bool {
     guard let move = CallArchiveEdits(call.address, call.rows, in: file, secrets: cluster.secrets) else { return false }
     let record: RequestRecord = RequestRecord(
       RetentionOperation.archive, id: .random(), by: cluster.agent, at: try await cluster.now())

@@ -6,22 +6,22 @@ import QuartetModel
 /// lists.
 ///
 /// Each item is deleted in a single transaction, so an interrupted run leaves nothing half archived.
-final class SlotAndListReadArchiver<Store: ChangeSource> {
+final class SlotAndListReadArchiver {
   /// The number of items that count as one call for rate limiting, because they take about as much work.
   private static var itemsPerTurn: Int { 10 }
 
-  private let owner: ArchiveRun<Store>
+  private let owner: ArchiveRun
   private let nation: Nation
   private var collected: RowSet = RowSet()
   private var slots: [[RowEdit]] = []
   private var reads: [[RowEdit]] = []
 
-  init(_ owner: ArchiveRun<Store>, _ nation: Nation) {
+  init(_ owner: ArchiveRun, _ nation: Nation) {
     self.owner = owner
     self.nation = nation
   }
 
-  private var cluster: RetentionClient<Store> { owner.cluster }
+  private var cluster: RetentionClient { owner.cluster }
   private var limit: ArchiveAgeLimit { owner.limit }
 
   func run() async throws {
@@ -73,7 +73,7 @@ final class SlotAndListReadArchiver<Store: ChangeSource> {
     if owner.job != nil { try await cluster.addWriters(to: &rows) }
     collected.add(rows)
     try await owner.pace.wait(for: rows.rows.count / Self.itemsPerTurn)
-    if collected.byteCount >= ArchiveRun<Store>.fileBytes / 4 { try await moveCollected() }
+    if collected.byteCount >= ArchiveRun.fileBytes / 4 { try await moveCollected() }
   }
 
   private func moveCollected() async throws {

@@ -22,7 +22,7 @@ extension RetentionClient {
     guard try await !hasArchive() || storage.directories.count > 1 else {
       throw EncounterError(.invalid, "the cluster has an archive: give both archive directories and --key")
     }
-    try await store.requireOwnKeys(timeout: timeout)
+    try await store.within(timeout).requireOwnKeys()
     // Refuse an old copy of a directory, because erasing from it would leave the person in the real one.
     if let name = try await text(RetentionJobKeys.lastFile) { try storage.requireCopyInEachDirectory(name) }
   }
@@ -46,7 +46,7 @@ extension RetentionClient {
     try await requireErasable(with: storage, holds: holds)
     if let refusal = plan.refusal { throw refusal }
     return try await RetentionJob.run(in: self) { job in
-      var erasure: ErasureJob<Store> = ErasureJob(
+      var erasure: ErasureJob = ErasureJob(
         job: job, storage: storage, holds: holds, progress: progress, plan: plan,
         person: PersonToErase(resources: Set(plan.resources + plan.records)))
       do { return try await erasure.run(reason: reason) } catch is ConcurrentChangeError {
@@ -61,8 +61,8 @@ extension RetentionClient {
 /// Each row is deleted before the rows through which it is found, so that an interrupted erasure can find what is left.
 /// The job first marks the patient. It then erases locations, other resources, archive files, calls, the access log,
 /// allergies and flags, and finally the patient.
-private struct ErasureJob<Store: ChangeSource> {
-  let job: RetentionJob<Store>
+private struct ErasureJob {
+  let job: RetentionJob
   let storage: ArchiveStorage
   let holds: LegalHoldStore
   let progress: (String) -> Void
@@ -71,7 +71,7 @@ private struct ErasureJob<Store: ChangeSource> {
   var report: ErasureReport = ErasureReport()
   var inventory: [String: InventoryEntry] = [:]
 
-  private var cluster: RetentionClient<Store> { job.cluster }
+  private var cluster: RetentionClient { job.cluster }
 
   mutating func run(reason: String) async throws -> ErasureReport {
     report.problems = try await job.finishMoves(from: storage)

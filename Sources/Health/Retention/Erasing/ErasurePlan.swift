@@ -92,7 +92,7 @@ extension RetentionClient {
     of patient: ResourceAddress, in storage: ArchiveStorage, holds: LegalHoldStore,
     progress: (String) -> Void = { _ in }
   ) async throws -> ErasurePlan {
-    try await store.requireOwnKeys(timeout: timeout)
+    try await store.within(timeout).requireOwnKeys()
     var plan: ErasurePlan = ErasurePlan(patient: patient)
     let now: Instant = try await now()
     for nation in Nation.allCases {
@@ -101,7 +101,7 @@ extension RetentionClient {
       plan.historySeconds = history.compacted == .zero ? nil : max(longest, now.seconds(since: start))
     }
     if try await !isErased(patient) {
-      _ = try await store.read(R4.Patient.self, patient.id, includingHidden: true, timeout: timeout)
+      _ = try await store.within(timeout).read(R4.Patient.self, patient.id, includingHidden: true)
     }
     // The record is collected three times. Its stubs name the archive files, the archived rows lead to more places and
     // attachments, and the search for referrers shows which of those must stay.
@@ -137,10 +137,10 @@ extension RetentionClient {
 
   func collectRecord(into plan: inout ErasurePlan) async throws {
     plan.rows = RowSet()
-    let damage: CorruptRowLog = CorruptRowLog()
-    let record: PatientRecord = try await store.reportingDamage { damage.note($0) }.mergedRecord(
-      of: plan.patient.id, timeout: timeout)
-    if let row = damage.rows.first { throw EncounterError(.damaged, row.warning) }
+    let (store, gaps) = store.observed()
+    let record: PatientRecord = try await store.allowingEachRead(timeout).mergedRecord(
+      of: plan.patient.id)
+    if let row = gaps.damaged.first { throw EncounterError(.damaged, row.warning) }
     guard record.patient == plan.patient.id else {
       throw EncounterError(
         .conflict, "this record was merged into another: give the surviving record's id to erase both",
@@ -166,7 +166,7 @@ extension RetentionClient {
     let current: [StoredJSON] = (own + plan.archived.resources).map {
       StoredJSON(type: $0.address.type, id: $0.address.id, nation: $0.address.nation, json: $0.json)
     }
-    let unowned: [ResourceAddress] = try await store.attachments(of: current, timeout: timeout).map(\.address)
+    let unowned: [ResourceAddress] = try await store.allowingEachRead(timeout).attachments(of: current).map(\.address)
     // An archived call's Location can still be in the cluster, because archiving leaves it there if a later Encounter
     // continues the call at the same address.
     let ownPlaces: [ResourceAddress] = [requests, plan.archived].flatMap { $0.places(exceptOf: plan.sharedCalls) }

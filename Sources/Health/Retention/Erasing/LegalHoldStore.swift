@@ -95,15 +95,15 @@ package struct LegalHoldStore: Sendable {
 extension RetentionClient {
   /// Returns this patient record and all the records merged with it.
   package func records(of patient: ResourceAddress) async throws -> [ResourceAddress] {
-    _ = try await store.read(R4.Patient.self, patient.id, includingHidden: true, timeout: timeout)
-    return try await store.mergedRecord(of: patient.id, timeout: timeout).resources.map(\.address).filter {
+    _ = try await store.within(timeout).read(R4.Patient.self, patient.id, includingHidden: true)
+    return try await store.allowingEachRead(timeout).mergedRecord(of: patient.id).resources.map(\.address).filter {
       $0.type == R4.Patient.type
     }
   }
 
   /// Returns the records that searches for this patient cover, including the patient's own.
   package func relatedRecords(of patient: ResourceAddress) async throws -> Set<ResourceAddress> {
-    let ids: [ResourceID] = try await store.searchScope(of: patient.id, timeout: timeout).records
+    let ids: [ResourceID] = try await store.allowingEachRead(timeout).searchScope(of: patient.id).records
     return Set([patient] + ids.map { ResourceAddress(R4.Patient.type, $0, in: $0.home ?? patient.nation) })
   }
 

@@ -38,7 +38,7 @@ extension RetentionClient {
   package func abandonErasure(of patient: ResourceAddress, reason: String, holds: LegalHoldStore) async throws {
     try await holds.requireAdministrator(to: "abandon an erasure")
     guard
-      try await store.read(R4.Patient.self, patient.id, includingHidden: true, timeout: timeout).resource.isBeingErased
+      try await store.within(timeout).read(R4.Patient.self, patient.id, includingHidden: true).resource.isBeingErased
     else {
       throw EncounterError(
         .conflict, "this record has no unfinished erasure: 'quartet encounters check' names those that do")

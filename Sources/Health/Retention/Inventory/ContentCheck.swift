@@ -11,7 +11,7 @@ struct ContentCheck {
   /// The erased patients of whom the file still has a call.
   private(set) var erased: Set<ResourceAddress> = []
 
-  init(_ contents: ArchiveContents, named name: String, in cluster: RetentionClient<some ChangeSource>) async throws {
+  init(_ contents: ArchiveContents, named name: String, in cluster: RetentionClient) async throws {
     let current: RowSet = try await cluster.read(resources: Array(contents.calls.keys))
     for (address, rows) in contents.calls.sorted(by: { $0.key < $1.key }) {
       guard let call = current.resource(address) else {

@@ -43,14 +43,14 @@ struct ReadBackShare {
 ///
 /// A file is opened only if it is in the run's share, or if its listing differs from the inventory. After a restore,
 /// the files since the earliest recovery point are also checked against the cluster.
-struct InventoryComparison<Store: ChangeSource> {
-  private let cluster: RetentionClient<Store>
+struct InventoryComparison {
+  private let cluster: RetentionClient
   /// Nil in a dry run.
-  private let job: RetentionJob<Store>?
+  private let job: RetentionJob?
   private let storage: ArchiveStorage
   private var report: ComparisonReport = ComparisonReport()
 
-  init(_ cluster: RetentionClient<Store>, _ job: RetentionJob<Store>?, _ storage: ArchiveStorage) {
+  init(_ cluster: RetentionClient, _ job: RetentionJob?, _ storage: ArchiveStorage) {
     self.cluster = cluster
     self.job = job
     self.storage = storage

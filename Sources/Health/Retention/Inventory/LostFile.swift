@@ -16,7 +16,7 @@ extension RetentionClient {
   {
     let name: String = try ArchiveFile.name(in: typedName)
     try await holds.requireAdministrator(to: "acknowledge a lost file")
-    try await store.requireOwnKeys(timeout: timeout)
+    try await store.within(timeout).requireOwnKeys()
     if let latest = try await text(RetentionJobKeys.lastFile) { try storage.requireMounted(latest: latest) }
     let listed: InventoryEntry? = try await inventory()[name]
     let found: FileInspection = FileInspection(try storage.copies(of: name), listed: listed, in: storage)

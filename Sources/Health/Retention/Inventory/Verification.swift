@@ -18,7 +18,7 @@ extension RetentionClient {
   package func verify(_ storage: ArchiveStorage, progress: (ArchiveVerificationReport) -> Void = { _ in }) async throws
     -> ArchiveVerificationReport
   {
-    try await store.requireOwnKeys(timeout: timeout)
+    try await store.within(timeout).requireOwnKeys()
     var report: ArchiveVerificationReport = ArchiveVerificationReport()
     var named: [String: ArchivedCalls] = [:]
     var suspects: [String: Set<ResourceAddress>] = [:]

@@ -6,14 +6,14 @@ import QuartetModel
 import QuartetWire
 
 /// The client through which archive, recall and erasure jobs access the rows of all nations. Every read needs a quorum.
-package struct RetentionClient<Store: ChangeSource>: Sendable {
-  let store: EncounterStore<Store>
+package struct RetentionClient: Sendable {
+  let store: StoreContext
   let agent: Agent
   let timeout: Interval
 
   /// - Parameter timeout: the timeout of each request.
-  package init(_ store: EncounterStore<Store>, as agent: Agent, timeout: Interval) {
-    var strict: EncounterStore<Store> = store
+  package init(_ store: StoreContext, as agent: Agent, timeout: Interval) {
+    var strict: StoreContext = store
     strict.watchesAbsence = false
     self.store = strict
     self.agent = agent
@@ -24,7 +24,7 @@ package struct RetentionClient<Store: ChangeSource>: Sendable {
   var secrets: IndexKeys { store.secrets }
 
   func now() async throws -> Instant {
-    guard let now = try await store.clusterTime(of: .england, timeout: timeout) else {
+    guard let now = try await store.within(timeout).clusterTime(of: .england) else {
       throw EncounterError(.invalid, "the nodes do not report the cluster time: upgrade them first")
     }
     return now
@@ -66,7 +66,7 @@ package struct RetentionClient<Store: ChangeSource>: Sendable {
   /// Returns the nations in which a reference to `address.id` means this resource. That excludes any nation that has
   /// imported a different resource under the same id.
   func nations(meaning address: ResourceAddress) async throws -> [Nation] {
-    let others: [Nation] = try await store.namesakes(of: address.id, address.type, timeout: timeout)
+    let others: [Nation] = try await store.within(timeout).namesakes(of: address.id, address.type)
     return Nation.allCases.filter { !others.contains($0) }
   }
 

@@ -36,21 +36,21 @@ package struct JobInterruptedError: Error {
 ///
 /// A job writes its fencing token into every nation, and each of its transactions checks that token. So a paused job
 /// cannot delete what a later one has recalled, a killed job blocks nobody, and an urgent recall never waits.
-struct RetentionJob<Store: ChangeSource>: Sendable {
+struct RetentionJob: Sendable {
   private static var attemptsMax: Int { 100 }
 
-  let cluster: RetentionClient<Store>
+  let cluster: RetentionClient
   private let token: [UInt8] = Array(Identifier.random().hex.utf8)
 
   /// Starts a job, fencing off any other, and runs `work`. Errors from `work` are wrapped in a ``JobInterruptedError``.
-  static func run<Result>(in cluster: RetentionClient<Store>, _ work: (RetentionJob) async throws -> Result)
+  static func run<Result>(in cluster: RetentionClient, _ work: (RetentionJob) async throws -> Result)
     async throws -> Result
   {
     let job: RetentionJob = try await RetentionJob(cluster)
     do { return try await work(job) } catch { throw JobInterruptedError(cause: error) }
   }
 
-  private init(_ cluster: RetentionClient<Store>) async throws {
+  private init(_ cluster: RetentionClient) async throws {
     self.cluster = cluster
     for nation in Nation.allCases {
       try await cluster.store.store(of: nation).put(

@@ -7,7 +7,7 @@ import Synchronization
 /// Records reads and refusals in the access log.
 final class AccessRecorder: Sendable {
   /// The access log. It is written with the server's own permissions, because a reader may have no permission to write.
-  let log: AccessLog<PermissionCheckedKeyspace>
+  let log: AccessLog<Keyspace>
   private let openings: Atomic<Int> = Atomic(0)
   private let refusals: Mutex<(since: ContinuousClock.Instant, count: Int)> = Mutex((.now, 0))
   private let server: Principal?
@@ -18,7 +18,7 @@ final class AccessRecorder: Sendable {
   static let patience: Interval = .seconds(1)
 
   init(
-    _ cluster: GuardedStore, journal: AccessJournal? = nil, server: Principal? = nil,
+    _ cluster: StoreContext, journal: AccessJournal? = nil, server: Principal? = nil,
     report: @escaping @Sendable (String) -> Void = { _ in }
   ) {
     self.server = server
@@ -35,7 +35,7 @@ final class AccessRecorder: Sendable {
     guard !opened.isEmpty else { return }
     openings.add(opened.count, ordering: .relaxed)
     // Entries that are not stored within the timeout stay queued, and are written later.
-    try? await log.flush(Array(Set(opened.map(\.subject.nation))), timeout: Self.patience)
+    do { try await log.flush(Array(Set(opened.map(\.subject.nation))), timeout: Self.patience) } catch {}
   }
 
   /// Logs a refused request. The same caller, user, cause and target are logged at most once in ten minutes.

@@ -38,7 +38,7 @@ struct AuditEventEndpoint {
   /// not enough: every service needs that to write its entries, but not every service should see who accessed a record.
   private var refusal: Problem? {
     Nation.allCases.lazy.compactMap {
-      reader.ledger.pass?.refusal(of: .read(.range(RangeQuery(range: .all))), in: "\($0)")
+      reader.call.pass?.refusal(of: .read(.range(RangeQuery(range: .all))), in: "\($0)")
     }.first
   }
 
@@ -47,7 +47,7 @@ struct AuditEventEndpoint {
   func event(_ id: ResourceID) async throws -> JSONValue? {
     guard refusal == nil, let request = Identifier(id.text) else { return nil }
     try await noteRead(about: nil)
-    return try await reader.unpinned.access(request, timeout: reader.timeout)?.auditEvent
+    return try await reader.unpinned.allowingEachRead(reader.timeout).access(request)?.auditEvent
   }
 
   private func noteRead(about patient: ResourceID?) async throws {
@@ -60,7 +60,7 @@ struct AuditEventEndpoint {
     if let text = try question.optional("patient", \.self) {
       query.patient = ReferenceParser.reference(text, to: R4.Patient.type, base: reader.base)
       if query.patient?.text != Access.everybody { query.patient = try await question.reference(to: R4.Patient.type) }
-      reader.ledger.facts.withLock { $0.disclosure.asked = nil }
+      reader.notes.facts.withLock { $0.disclosure.asked = nil }
     }
     query.reader = try question.optional("agent") { String($0.trimmingPrefix("|")) }
     let dates = try question.all("date") { SearchDate($0) }
@@ -79,12 +79,10 @@ struct AuditEventEndpoint {
     if let refusal { throw refusal }
     let (query, cursor) = (try await query(of: question), try question.optional("_cursor", \.self))
     try await noteRead(about: query.patient)
-    let store = reader.unpinned.reportingDamage { [damage = reader.ledger.damage] in damage.note($0) }
+    let store = reader.unpinned.reportingDamage { [gaps = reader.gaps] in gaps.note($0) }
     func read(_ limit: Int, after cursor: String?) async throws -> AccessPage {
-      try await store.accesses(
-        matching: query, after: cursor, limit: min(limit, PagingParameters.rowsMax), without: reader.silent,
-        timeout: reader.timeout
-      )
+      try await store.allowingEachRead(reader.timeout).accesses(
+        matching: query, after: cursor, limit: min(limit, PagingParameters.rowsMax), without: reader.silent)
     }
     // Read `page.offset` extra entries, which are skipped below. This release pages by cursor, but the `next` links of
     // earlier releases use an offset.

@@ -41,19 +41,19 @@ struct DisclosedPatientData: Sendable {
 
   /// Masks what the caller may not see in the response, and records the rest in the access log.
   /// - Parameter store: must use the server's own permissions, and be as up to date as the data in the response.
-  func apply(to answer: JSONValue, of call: RequestContext, in store: GuardedStore) async throws -> JSONValue {
+  func apply(to answer: JSONValue, of call: RequestContext, in store: StoreContext) async throws -> JSONValue {
     answer.masking(try await withheld(from: call, in: store, isSearch: answer.isSearchResult))
   }
 
   /// Removes from `shown` the resources that the caller needs for its job, such as a dispatcher's open tasks. When a
   /// queue is polled, such resources are returned without a restriction check or an access log entry of their own.
-  mutating func removeWork(of call: RequestContext, in store: GuardedStore) async throws {
+  mutating func removeWork(of call: RequestContext, in store: StoreContext) async throws {
     let work = try await work(of: call, in: store)
     shown.removeAll { work.contains($0.name.reference) }
   }
 
   /// Checks and logs like ``apply(to:of:in:)``, but returns the references of the entries to mask.
-  func withheld(from call: RequestContext, in store: GuardedStore, isSearch: Bool) async throws -> [String:
+  func withheld(from call: RequestContext, in store: StoreContext, isSearch: Bool) async throws -> [String:
     RestrictionStatus]
   {
     guard let oversight = call.oversight else { return [:] }
@@ -63,7 +63,7 @@ struct DisclosedPatientData: Sendable {
     }
     let work = try await work(of: call, in: store)
     let personal = shown.filter { list?.isQueue != true || !work.contains($0.name.reference) }
-    var items = await zip(personal, store.subjects(of: personal, timeout: call.timeout)).map { version, subjects in
+    var items = await zip(personal, store.within(call.timeout).subjects(of: personal)).map { version, subjects in
       DisclosedResource(version: version, subjects: asked.map { (subjects ?? []) + [$0] } ?? subjects)
     }
     let guarded = items.indices.filter { !work.contains(items[$0].version.name.reference) }
@@ -96,7 +96,7 @@ struct DisclosedPatientData: Sendable {
   /// Returns the references of the resources that the caller needs for its work, even if the patient is restricted:
   /// open tasks with their requests and locations, and the orders and messages on a service's list. These skip the
   /// restriction check, so that it cannot delay or withhold them.
-  private func work(of call: RequestContext, in store: GuardedStore) async throws -> Set<String> {
+  private func work(of call: RequestContext, in store: StoreContext) async throws -> Set<String> {
     func isUsedForWork(_ version: StoredVersion) -> Bool {
       call.pass?.works(on: version.name.type, in: version.name.id.home ?? .england) ?? true
     }
@@ -104,7 +104,7 @@ struct DisclosedPatientData: Sendable {
       return Set(shown.filter { $0.name.type == list.type && isUsedForWork($0) }.map(\.name.reference))
     }
     var tasks = shown.filter { $0.name.type == R4.Task.type && isUsedForWork($0) }
-    if isOfPast { tasks = try await store.current(tasks.map { ($0.name.type, $0.name.id) }, timeout: call.timeout) }
+    if isOfPast { tasks = try await store.within(call.timeout).current(tasks.map { ($0.name.type, $0.name.id) }) }
     let open = Set(tasks.filter { R4.Task(json: $0.json)?.status?.isOpen == true }.map(\.name.reference))
     return [R4.ServiceRequest.type, R4.Location.type].reduce(open) { known, type in
       let named = shown.filter { known.contains($0.name.reference) }.flatMap(\.json.references)
@@ -116,7 +116,7 @@ struct DisclosedPatientData: Sendable {
   private static func describesPerson(_ type: String) -> Bool { [R4.Patient.type, R4.Encounter.type].contains(type) }
 
   private func restriction(
-    of item: DisclosedResource, _ clearance: RestrictedAccessCheck, _ call: RequestContext, _ store: GuardedStore
+    of item: DisclosedResource, _ clearance: RestrictedAccessCheck, _ call: RequestContext, _ store: StoreContext
   ) async
     -> RestrictionStatus
   {
@@ -134,7 +134,7 @@ struct DisclosedPatientData: Sendable {
     // Treat the ServiceRequest and Location of an open task as unrestricted for callers who work on tasks. A dispatch
     // system needs them, and might fetch them in separate requests instead of with the task.
     for case .encounter(let id, let nation) in item.subjects ?? [] {
-      for task in await store.openTasks(of: ResourceID(id.text, at: nation) ?? id, timeout: call.timeout)
+      for task in await store.within(call.timeout).openTasks(of: ResourceID(id.text, at: nation) ?? id)
       where name.type == R4.Location.type ? task.kind == .dispatch : task.focus == name.id {
         if call.pass?.works(on: R4.Task.type, in: task.id?.home ?? nation) ?? true { return .unrestricted }
       }

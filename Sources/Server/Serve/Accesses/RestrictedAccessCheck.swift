@@ -16,11 +16,11 @@ struct RestrictedAccessCheck: Sendable {
 
   /// Looks up which of the subjects are restricted.
   /// - Parameter store: must use the server's own permissions, and be as up to date as the data in the response.
-  init(for call: RequestContext, about subjects: Set<Access.Subject>, in store: GuardedStore, timeout: Interval) async {
+  init(for call: RequestContext, about subjects: Set<Access.Subject>, in store: StoreContext, timeout: Interval) async {
     self.call = call
     // Use a short timeout if the caller gave a break-glass reason, because the result then only affects the access log.
-    restrictions = await store.restrictions(
-      of: subjects, timeout: call.breakGlass == nil ? timeout : AccessRecorder.patience)
+    restrictions = await store.within(call.breakGlass == nil ? timeout : AccessRecorder.patience).restrictions(
+      of: subjects)
   }
 
   /// Returns whether data about these patients or encounters (`subjects`) is restricted, as one result for them all. If

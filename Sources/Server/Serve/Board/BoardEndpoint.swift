@@ -30,14 +30,14 @@ final class BoardEndpoint: Sendable {
   private static let viewersOfCallerMax: Int = 4
   private static let servicesMax: Int = 64
 
-  private let cluster: EncounterStore<Keyspace>
+  private let cluster: StoreContext
   private let troubles: NationHealthCheck
   private let status: @Sendable () async -> JSONValue
   private let isolatedSuppliers: @Sendable () -> [String]
   private let state = Mutex(State())
 
   init(
-    cluster: EncounterStore<Keyspace>, troubles: NationHealthCheck,
+    cluster: StoreContext, troubles: NationHealthCheck,
     status: @escaping @Sendable () async -> JSONValue,
     isolatedSuppliers: @escaping @Sendable () -> [String]
   ) {
@@ -72,7 +72,7 @@ final class BoardEndpoint: Sendable {
     // the call's details.
     var known: LastKnown<JSONValue> = try await call.cluster.lastKnown(maxAge: AbsenceWatch.staleAgeMax) { copies in
       var stale: RequestContext = call
-      stale.cluster = copies.erased
+      stale.cluster = copies
       return try await CallDetailsBuilder(stale).json(of: id, type: type, near: nation)
     }
     known.staleValue.setMember("age_ms", to: .integer(known.age.milliseconds))
@@ -84,7 +84,7 @@ final class BoardEndpoint: Sendable {
     // Query all nations concurrently, so that unreachable ones delay the response by only one second in total.
     let searches = Nation.allCases.map { nation in
       Task {
-        try await ReadTracker(call.pass, pins: nil).guarding(call.cluster).queues(in: nation, timeout: .seconds(1))
+        try await call.cluster.guarded(by: call.pass).observed().store.within(.seconds(1)).queues(in: nation)
       }
     }
     var (queues, silent, refused): ([JSONValue], [JSONValue], [JSONValue]) = ([], [], [])
@@ -207,7 +207,7 @@ final class BoardEndpoint: Sendable {
       group.addTask {
         repeat { waker.yield() } while (try? await Task.sleep(for: .seconds(1))) != nil
       }
-      for feed in [cluster.dispatchFeed(of: service), cluster.callbackFeed(of: service)] {
+      for feed in R4.Task.Kind.allCases.map({ QueueFeed<Keyspace>($0, of: service, in: cluster) }) {
         group.addTask {
           repeat {
             // Ignore errors: without the feed the board still refreshes each second, and those reads report the cause.

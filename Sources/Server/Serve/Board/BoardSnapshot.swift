@@ -83,11 +83,13 @@ struct BoardSnapshot: Sendable {
 
   /// Reads the lists again. Without a quorum it falls back to a stale read, and if no node answers it keeps the old
   /// lists.
-  mutating func refresh(_ service: Service, from cluster: EncounterStore<some KeyValueStore>) async {
+  mutating func refresh(_ service: Service, from cluster: StoreContext) async {
     do { return self = try await read(service, from: cluster) } catch {
       json.setMember("problem", to: .string(Problem(error).message))
     }
-    let known = try? await cluster.lastKnown(maxAge: Self.ageMax) { [self] in try await read(service, from: $0) }
+    let known = await cluster.unlessFailed {
+      try await cluster.lastKnown(maxAge: Self.ageMax) { [self] in try await read(service, from: $0) }
+    }
     if let known, readAt.map({ Clock.now() - $0 > known.age }) ?? true {
       let problem = json["problem"]
       self = known.staleValue
@@ -106,22 +108,21 @@ struct BoardSnapshot: Sendable {
     json.setMember("trouble", to: .string("Operations fail in \(nation): \(cause)."))
   }
 
-  private func read(_ service: Service, from cluster: EncounterStore<some KeyValueStore>) async throws
+  private func read(_ service: Service, from cluster: StoreContext) async throws
     -> BoardSnapshot
   {
-    let ledger = ReadTracker(nil, pins: [:])
-    let store = ledger.guarding(cluster.erased)
+    let (snapshot, (cluster, gaps)) = (ReadSnapshot(), cluster.observed())
     let (rowsMax, patience) = (Self.rowsMax, Self.patience)
-    let (tasks, callbacks, units) = try await ledger.whole {
+    let (tasks, callbacks, units) = try await cluster.whole(at: snapshot) { store in
       (
-        try await store.dispatchQueue(of: service, limit: rowsMax + 1, timeout: patience),
-        try await store.callbackQueue(of: service, limit: rowsMax + 1, timeout: patience),
-        try await store.busyUnits(of: service, timeout: patience)
+        try await store.within(patience).dispatchQueue(of: service, limit: rowsMax + 1),
+        try await store.within(patience).callbackQueue(of: service, limit: rowsMax + 1),
+        try await store.within(patience).busyUnits(of: service)
       )
     }
     let (waiting, due) = (tasks.prefix(rowsMax), callbacks.prefix(rowsMax))
     var texts = texts
-    try await texts.readPlaces(of: waiting, units, in: service.nation, from: cluster, ledger, timeout: patience)
+    try await texts.readPlaces(of: waiting, units, in: service.nation, from: cluster, at: snapshot, timeout: patience)
     let crewed = units.map { (task: $0.task, encounter: $0.encounter) }
     await texts.readComplaints(
       of: waiting + due, crewed, withAddressesOf: Set(due.map(\.task)), in: service.nation, from: cluster)
@@ -129,7 +130,7 @@ struct BoardSnapshot: Sendable {
     let all: [Priority] = Priority.ambulance(of: service.nation)
     let usual: [Priority] = all.filter { one in all.first { $0.rank == one.rank } == one }
     let categories: [Priority] = usual + all.filter { !usual.contains($0) }
-    let now = ledger.facts.withLock { $0.clusterTime } ?? Clock.wall()
+    let now = snapshot.state.clusterTime ?? Clock.wall()
     var json: JSONValue = [
       "tasks": .array(waiting.map { Self.row($0, texts, now: now) }),
       "more_tasks": .bool(tasks.count > rowsMax),
@@ -139,11 +140,11 @@ struct BoardSnapshot: Sendable {
       "categories": .array(categories.map { ["priority": .string($0.code), "rank": .integer($0.rank)] }),
     ]
     if tasks.isEmpty, callbacks.isEmpty, units.isEmpty {
-      let hasHadTask = try? await cluster.hasHadTask(service, timeout: patience)
+      let hasHadTask = await cluster.unlessFailed { try await cluster.within(patience).hasHadTask(service) }
       json.setMember("is_unknown", to: .bool(hasHadTask != true))
     }
-    json.setMember("damaged", to: .list(ledger.damage.rows.map { .string("\($0)") }))
-    let facts = ledger.facts.withLock { $0 }
+    json.setMember("damaged", to: .list(gaps.damaged.map { .string("\($0)") }))
+    let facts = snapshot.state
     json.setMember("now", to: .integer(now.milliseconds))
     // Require permission only for reads in the service's own nation. Otherwise one call from another nation would lock
     // out a dispatcher whose roles cover only this one.

@@ -40,9 +40,9 @@ struct CallDetailsBuilder: Sendable {
         throw Problem.notFound("the task does not refer to an encounter")
       }
       let encounter = try await read { try await stored(R4.Encounter.type, id, near: home, in: $0) }
-      let store = ReadTracker(call.pass, pins: nil).guarding(call.cluster)
-      async let reading = store.overview(
-        of: encounter.name.id, task: task == nil ? nil : current.name.id, timeout: Self.patience)
+      let store = call.cluster.guarded(by: call.pass).observed().store
+      async let reading = store.within(Self.patience).overview(
+        of: encounter.name.id, task: task == nil ? nil : current.name.id)
       json = await person(in: encounter, hasMoved: task?.movedTo != nil, mask: mask, shown: &subjects)
       let overview = await reading
       json.setMember("call", to: Self.describe(encounter, overview))
@@ -133,13 +133,12 @@ struct CallDetailsBuilder: Sendable {
   // MARK: Reading
 
   private func read<Value>(
-    from cluster: GuardedStore? = nil, _ body: (GuardedStore) async throws -> Value
+    from cluster: StoreContext? = nil, _ body: (StoreContext) async throws -> Value
   ) async throws -> Value {
-    let ledger = ReadTracker(call.pass, pins: [:])
-    return try await ledger.whole { try await body(ledger.guarding(cluster ?? call.cluster)) }
+    try await (cluster ?? call.cluster).guarded(by: call.pass).whole(body)
   }
 
-  private func part(_ body: (GuardedStore) async throws -> JSONValue) async -> JSONValue {
+  private func part(_ body: (StoreContext) async throws -> JSONValue) async -> JSONValue {
     do { return try await read(body) } catch { return Self.missing(error) }
   }
 
@@ -147,17 +146,17 @@ struct CallDetailsBuilder: Sendable {
     Problem(error).status == .forbidden ? ["missing": "withheld"] : unchecked
   }
 
-  private func stored(_ type: String, _ id: ResourceID, near nation: Nation?, in store: GuardedStore) async throws
+  private func stored(_ type: String, _ id: ResourceID, near nation: Nation?, in store: StoreContext) async throws
     -> StoredVersion
   {
     // Ids that Quartet generates say which nation stores the resource (`home`), but imported ids do not. For those, try
     // the likely nation first, so that the lookup does not fail merely because another nation is unreachable.
     if id.home == nil, let near = nation.flatMap({ ResourceID(id.text, at: $0) }),
-      let found = try await store.current(type, near, timeout: Self.patience)
+      let found = try await store.within(Self.patience).current(type, near)
     {
       return found
     }
-    return try await store.newest(type, id, timeout: Self.patience)
+    return try await store.within(Self.patience).newest(type, id)
   }
 
   // MARK: The location
@@ -167,12 +166,14 @@ struct CallDetailsBuilder: Sendable {
     let place = await part { ["lines": .array(try await address(of: task, near: nation, in: $0).map { .string($0) })] }
     guard place == Self.unchecked else { return place }
     let copies = call.cluster.withStaleReads(outside: nation)
-    let old = try? await read(from: copies) { try await address(of: task, near: nation, in: $0) }
+    let old = await call.cluster.unlessFailed {
+      try await read(from: copies) { try await address(of: task, near: nation, in: $0) }
+    }
     guard let old, !old.isEmpty else { return place }
     return ["lines": .array(old.map { .string($0.markedAsLastKnown) })]
   }
 
-  private func address(of task: R4.Task, near nation: Nation?, in store: GuardedStore) async throws -> [String] {
+  private func address(of task: R4.Task, near nation: Nation?, in store: StoreContext) async throws -> [String] {
     var id = task.movedTo
     if id == nil, let focus = task.focus {
       let request = try await stored(R4.ServiceRequest.type, focus, near: nation, in: store)
@@ -185,7 +186,7 @@ struct CallDetailsBuilder: Sendable {
     return try await address(id, near: nation, in: store)
   }
 
-  private func address(_ id: ResourceID?, near nation: Nation?, in store: GuardedStore) async throws -> [String] {
+  private func address(_ id: ResourceID?, near nation: Nation?, in store: StoreContext) async throws -> [String] {
     guard let id else { return [] }
     let place = try await stored(R4.Location.type, id, near: nation, in: store).json
     let line = R4.Location(json: place)?.text ?? ""
@@ -206,8 +207,8 @@ struct CallDetailsBuilder: Sendable {
   private func person(in encounter: StoredVersion, hasMoved: Bool, mask: JSONValue?, shown: inout [Access.Subject])
     async -> JSONValue
   {
-    let store = ReadTracker(call.pass, pins: nil).guarding(call.cluster)
-    async let search = store.safetySummary(of: encounter.name.id, timeout: Self.patience)
+    let store = call.cluster.guarded(by: call.pass).observed().store
+    async let search = store.within(Self.patience).safetySummary(of: encounter.name.id)
     let isForCare: Bool = call.needsAllergies(for: encounter)
     var records: [R4.Patient] = []
     var failure: JSONValue?
@@ -283,7 +284,7 @@ struct CallDetailsBuilder: Sendable {
   }
 
   /// Returns the encounter's patient, and then the records into which that one was merged.
-  private func records(of encounter: StoredVersion, in store: GuardedStore) async throws -> [R4.Patient] {
+  private func records(of encounter: StoredVersion, in store: StoreContext) async throws -> [R4.Patient] {
     var (next, nation) = (R4.Encounter(json: encounter.json)?.patient, encounter.name.id.home)
     var records: [R4.Patient] = []
     while let id = next, records.count < Self.mergesMax {
@@ -328,20 +329,20 @@ struct CallDetailsBuilder: Sendable {
 
   // MARK: History
 
-  private func history(upTo current: StoredVersion, in store: GuardedStore) async throws -> JSONValue {
+  private func history(upTo current: StoredVersion, in store: StoreContext) async throws -> JSONValue {
     let last = current.name.version
     let first = last > Self.versionsMax ? last - Self.versionsMax + 1 : 1
-    let versions = try await store.versions(Array(first...last), upTo: current, timeout: Self.patience)
+    let versions = try await store.within(Self.patience).versions(Array(first...last), upTo: current)
     return ["versions": .array(versions.map(Self.state)), "is_whole": .bool(versions.count == last)]
   }
 
   /// Lists the values that amendments have replaced, newest first, so that an amendment of the wrong call can be
   /// undone.
-  private func corrected(in encounter: StoredVersion, _ overview: CallOverview, _ store: GuardedStore) async throws
+  private func corrected(in encounter: StoredVersion, _ overview: CallOverview, _ store: StoreContext) async throws
     -> JSONValue
   {
     let numbers = Array((1...encounter.name.version).suffix(Int(Self.versionsMax)))
-    let calls = try await store.versions(numbers, upTo: encounter, timeout: Self.patience)
+    let calls = try await store.within(Self.patience).versions(numbers, upTo: encounter)
       .compactMap { R4.Encounter(json: $0.json) }
     let first = overview.parts.compactMap { $0.json.elements("locationReference").last?["reference"]?.string }.first
       .flatMap { ReferenceParser.reference($0, to: R4.Location.type, base: call.base) }

@@ -29,7 +29,7 @@ final class CallRestrictionCache: Sendable {
 
   /// Returns the tasks that are not known to be unrestricted, and makes `calls` the set to check in the background.
   /// - Parameter calls: the encounter of each task that the board shows.
-  func tasks(among calls: [String: ResourceID], in store: EncounterStore<some KeyValueStore>) async
+  func tasks(among calls: [String: ResourceID], in store: StoreContext) async
     -> PossiblyRestrictedTasks
   {
     let subjects = calls.mapValues { Access.Subject.encounter($0, near: nation) }
@@ -38,7 +38,7 @@ final class CallRestrictionCache: Sendable {
       checks = Dictionary(uniqueKeysWithValues: Set(subjects.values).map { ($0, checks[$0] ?? RestrictionCheck()) })
       return Set(new.prefix(Self.checksPerSecondMax))
     }
-    let found = await store.restrictions(of: new, timeout: Self.firstCheckTimeout)
+    let found = await store.within(Self.firstCheckTimeout).restrictions(of: new)
     return checks.withLock { checks in
       for (subject, restriction) in found where restriction == .unrestricted { checks[subject]?.isUnrestricted = true }
       return PossiblyRestrictedTasks(
@@ -46,15 +46,15 @@ final class CallRestrictionCache: Sendable {
     }
   }
 
-  func keepChecking(in store: EncounterStore<some KeyValueStore>) async {
+  func keepChecking(in store: StoreContext) async {
     while (try? await Task.sleep(for: .seconds(1))) != nil { await checkOldest(in: store) }
   }
 
-  func checkOldest(in store: EncounterStore<some KeyValueStore>) async {
+  func checkOldest(in store: StoreContext) async {
     let now = ContinuousClock.now
     let ages = checks.withLock { $0.mapValues { $0.at.map { now - $0 } ?? .seconds(Int32.max) } }
     let due = ages.filter { $1 > Self.checkAgeMax }.sorted { $0.value > $1.value }.prefix(Self.checksPerSecondMax)
-    let found = await store.restrictions(of: Set(due.map(\.key)), timeout: .seconds(5))
+    let found = await store.within(.seconds(5)).restrictions(of: Set(due.map(\.key)))
     checks.withLock { checks in
       for (subject, restriction) in found {
         checks[subject]?.at = now

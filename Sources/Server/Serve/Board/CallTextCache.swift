@@ -9,10 +9,11 @@ import Synchronization
 /// Caches the locations, complaints and notes of the calls on a board, which rereads even a long queue several times a
 /// second.
 struct CallTextCache: Sendable {
-  typealias Read = (keyspace: String, query: ReadRequest.Query)
+  typealias Read = ReadSnapshot.Read
 
   private struct CachedLocation {
-    let text: String
+    /// Nil if it could not be read.
+    let text: String?
     let danger: String?
     let need: String?
     /// The task's queue entry when the location was read, used to detect changes. Nil if the task was not waiting.
@@ -94,34 +95,36 @@ struct CallTextCache: Sendable {
   /// unreachable.
   mutating func readPlaces(
     of waiting: ArraySlice<QueueItem>, _ units: [BusyUnit], in nation: Nation,
-    from cluster: EncounterStore<some KeyValueStore>, _ ledger: ReadTracker, timeout: Interval
+    from cluster: StoreContext, at snapshot: ReadSnapshot, timeout: Interval
   ) async throws {
     var kept: [ResourceID: CachedLocation] = [:]
     for item in waiting.dropFirst(Self.freshPlacesMax) where places[item.task]?.item.map(item.hasChanged) == false {
       // Reuse only locations that are stored in this nation. One from another nation is labelled "last known" while
       // that nation is unreachable, which can begin or end without any change to the task.
-      if places[item.task]?.keyspaces == ["\(nation)"] { kept[item.task] = places[item.task] }
+      if places[item.task]?.keyspaces == ["\(nation)"], places[item.task]?.text != nil {
+        kept[item.task] = places[item.task]
+      }
     }
     let wanted = waiting.map(\.task).filter { kept[$0] == nil } + units.map(\.task)
     let items = Dictionary(waiting.map { ($0.task, $0) }) { first, _ in first }
-    var found = try await ledger.guarding(cluster.erased).placesWithSources(of: wanted, in: nation, timeout: timeout)
-    if ledger.facts.withLock({ $0.failure != nil }) {
-      let copies = ledger.guarding(cluster.withStaleReads(outside: nation))
-      let old = try? await copies.placesWithSources(
-        of: wanted.filter { found[$0]?.text == nil }, in: nation, timeout: timeout)
-      for (task, place) in old ?? [:] {
+    var found = try await cluster.pinned(to: snapshot).within(timeout).placesWithSources(of: wanted, in: nation)
+    let unread = wanted.filter { found[$0] != nil && found[$0]?.text == nil }
+    if !unread.isEmpty {
+      let copies = cluster.withStaleReads(outside: nation).pinned(to: snapshot).within(timeout)
+      let old = await copies.unlessFailed { try await copies.placesWithSources(of: unread, in: nation) }
+      for (task, place) in old ?? [:] where place.text != nil {
         found[task] = place
         found[task]?.text = place.text?.markedAsLastKnown
       }
     }
     for (task, place) in found {
-      guard let text = place.text else { continue }
+
       let keyspaces = Set(place.sources.map { "\($0.home ?? nation)" })
       kept[task] = CachedLocation(
-        text: text, danger: place.danger, need: place.need, item: items[task], keyspaces: keyspaces)
+        text: place.text, danger: place.danger, need: place.need, item: items[task], keyspaces: keyspaces)
     }
     places = kept
-    placeReads.merge(ledger.readsByKeyspace) { _, newest in newest }
+    placeReads.merge(snapshot.readsByKeyspace) { _, newest in newest }
   }
 
   /// Refreshes the complaints, notes and telephone numbers. Amending a complaint also changes the waiting task, so
@@ -129,13 +132,13 @@ struct CallTextCache: Sendable {
   /// - Parameter units: the rows that are not in a queue. They are read each time.
   mutating func readComplaints(
     of items: ArraySlice<QueueItem>, _ units: [(task: ResourceID, encounter: ResourceID?)],
-    withAddressesOf callbacks: Set<ResourceID> = [], in nation: Nation, from cluster: EncounterStore<some KeyValueStore>
+    withAddressesOf callbacks: Set<ResourceID> = [], in nation: Nation, from cluster: StoreContext
   ) async {
     let shown = Set(items.map(\.task) + units.map(\.task))
     complaints = complaints.filter { shown.contains($0.key) }
     particulars = particulars.filter { shown.contains($0.key) }
-    let ledger = ReadTracker(nil, pins: [:])
-    let store = ledger.guarding(cluster.erased)
+    let snapshot = ReadSnapshot()
+    let store = cluster.pinned(to: snapshot)
     let calls = items.map { (task: $0.task, encounter: $0.encounter) } + units
     let waiting = Dictionary(items.map { ($0.task, $0) }) { first, _ in first }
     itemsRead = itemsRead.filter { waiting[$0.key]?.hasChanged(since: $0.value) == false }
@@ -146,18 +149,18 @@ struct CallTextCache: Sendable {
       let calls = calls.prefix(Self.complaintsPerReadMax)
       let ids = Set(calls.compactMap { $0.encounter.flatMap { ResourceID($0.text, at: home) } })
       let names = ids.map { (R4.Encounter.type, $0) }
-      var found = try? await store.current(names, timeout: Self.patience)
+      var found = await store.unlessFailed { try await store.within(Self.patience).current(names) }
       let isCurrent = found != nil
       if found == nil, home != nation {
-        let copies = ledger.guarding(cluster.withStaleReads(outside: nation))
-        found = try? await copies.current(names, timeout: Self.patience)
+        let copies = cluster.withStaleReads(outside: nation).pinned(to: snapshot)
+        found = await copies.unlessFailed { try await copies.within(Self.patience).current(names) }
       }
       if found?.isEmpty == false { keyspacesRead.insert("\(home)") }
       let encounters = Dictionary((found ?? []).map { ($0.name.id, R4.Encounter(json: $0.json)) }) { first, _ in first }
         .compactMapValues(\.self)
       let calledBack = Set(calls.filter { callbacks.contains($0.task) }.compactMap(\.encounter))
-      async let reading = store.addresses(
-        of: encounters.filter { calledBack.contains($0.key) }, in: home, timeout: Self.patience)
+      async let reading = store.within(Self.patience).addresses(
+        of: encounters.filter { calledBack.contains($0.key) }, in: home)
       let (patients, unanswered) = await readPatients(of: Array(encounters.values), near: home, from: cluster)
       let addresses = await reading
       for call in calls {
@@ -173,31 +176,35 @@ struct CallTextCache: Sendable {
         if isCurrent, isPatientCurrent, address != nil { itemsRead[call.task] = waiting[call.task] }
       }
     }
-    for (keyspace, reads) in ledger.readsByKeyspace where keyspacesRead.contains(keyspace) {
+    for (keyspace, reads) in snapshot.readsByKeyspace where keyspacesRead.contains(keyspace) {
       complaintReads[keyspace] = reads
     }
   }
 
   /// - Returns: the patients, and those whose read failed and must be repeated. Another nation's may then be stale.
   private mutating func readPatients(
-    of calls: [R4.Encounter], near home: Nation, from cluster: EncounterStore<some KeyValueStore>
+    of calls: [R4.Encounter], near home: Nation, from cluster: StoreContext
   )
     async -> (found: [ResourceID: StoredVersion], unanswered: Set<ResourceID>)
   {
-    let ledger = ReadTracker(nil, pins: [:])
+    let snapshot = ReadSnapshot()
     let ids = Set(calls.compactMap { $0.patient.flatMap { ResourceID($0.text, at: home) } })
     var found: [ResourceID: StoredVersion] = [:]
     var unanswered: Set<ResourceID> = []
     for (nation, ids) in Dictionary(grouping: ids, by: \.home) {
       let names = ids.map { (R4.Patient.type, $0) }
-      var read = try? await ledger.guarding(cluster.erased).current(names, timeout: Self.patience)
+      var read = await cluster.unlessFailed {
+        try await cluster.pinned(to: snapshot).within(Self.patience).current(names)
+      }
       if read == nil { unanswered.formUnion(ids) }
       if read == nil, nation != home {
-        read = try? await ledger.guarding(cluster.withStaleReads(outside: home)).current(names, timeout: Self.patience)
+        read = await cluster.unlessFailed {
+          try await cluster.withStaleReads(outside: home).pinned(to: snapshot).within(Self.patience).current(names)
+        }
       }
       for patient in read ?? [] { found[patient.name.id] = patient }
     }
-    telephoneReads.merge(ledger.readsByKeyspace) { _, newest in newest }
+    telephoneReads.merge(snapshot.readsByKeyspace) { _, newest in newest }
     return (found, unanswered)
   }
 
@@ -218,9 +225,9 @@ struct CallTextCache: Sendable {
   }
 }
 
-extension ReadTracker {
+extension ReadSnapshot {
   fileprivate var readsByKeyspace: [String: [CallTextCache.Read]] {
-    Dictionary(grouping: facts.withLock { $0.reads }, by: \.keyspace)
+    Dictionary(grouping: state.reads, by: \.keyspace)
   }
 }
 

@@ -126,7 +126,7 @@ final class OtherCallsReader: Sendable {
   ///   - waker: told when the list has changed.
   ///   - pages: returns the pages that viewers have open.
   func keepReading(
-    from cluster: EncounterStore<some KeyValueStore>, waking waker: AsyncStream<Void>.Continuation,
+    from cluster: StoreContext, waking waker: AsyncStream<Void>.Continuation,
     pages: () -> Set<Int>
   ) async {
     var list = OpenCallList()
@@ -136,7 +136,7 @@ final class OtherCallsReader: Sendable {
       var (calls, queued): (OtherCalls, OtherCalls.Queued) = state.withLock { ($0.calls, $0.queued) }
       let before: [OpenCallList.Row]? = calls.rows
       do {
-        try await list.refresh(of: calls.service, besides: queued.ambulances, in: cluster, timeout: Self.timeout)
+        try await list.refresh(of: calls.service, besides: queued.ambulances, in: cluster.within(Self.timeout))
         (calls.rows, calls.silent, calls.problem) = (list.rows.filter { !queued.covers($0) }, list.silent, nil)
       } catch {
         calls.problem = Problem(error).message

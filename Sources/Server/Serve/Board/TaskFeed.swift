@@ -43,7 +43,9 @@ struct TaskFeed: Sendable {
     // Resume from the revision in `Last-Event-ID`. If that cannot be read, because it is compacted or is a later
     // revision from another cluster, the caller gets the whole queue.
     if last.count == 2, last[0] == name, let number = UInt64(last[1]), number > 0,
-      let items = try? await queue(limit: BoardSnapshot.rowsMax, at: Revision(number)).items
+      let items = await call.cluster.unlessFailed({
+        try await queue(limit: BoardSnapshot.rowsMax, at: Revision(number)).items
+      })
     {
       known = (items, Revision(number))
     }
@@ -53,14 +55,13 @@ struct TaskFeed: Sendable {
   private func queue(limit: Int, at revision: Revision?) async throws -> (
     items: [QueueItem], reads: [CallTextCache.Read]
   ) {
-    let ledger = ReadTracker(call.pass, pins: revision.map { ["\(service.nation)": $0] } ?? [:])
-    let store = ledger.guarding(call.cluster)
-    let items = try await ledger.whole {
+    let snapshot = ReadSnapshot(pins: revision.map { ["\(service.nation)": $0] } ?? [:])
+    let items = try await call.cluster.guarded(by: call.pass).within(call.timeout).whole(at: snapshot) { store in
       kind == .dispatch
-        ? try await store.dispatchQueue(of: service, limit: limit, timeout: call.timeout)
-        : try await store.callbackQueue(of: service, limit: limit, timeout: call.timeout)
+        ? try await store.dispatchQueue(of: service, limit: limit)
+        : try await store.callbackQueue(of: service, limit: limit)
     }
-    return (items, ledger.facts.withLock { $0.reads })
+    return (items, snapshot.state.reads)
   }
 
   static func event(_ name: String, _ json: [UInt8], id: String? = nil) -> [UInt8] {
@@ -125,13 +126,14 @@ struct TaskFeed: Sendable {
       }
     }
     if let whole = try await read(without: []) { return whole }
-    guard let silent = try? await call.cluster.silentNations(within: call.timeout), !silent.contains(service.nation)
+    guard let silent = await call.cluster.unlessFailed({ try await call.cluster.silentNations(within: call.timeout) }),
+      !silent.contains(service.nation)
     else { return nil }
     return try await read(without: silent)
   }
 
   private func bundle(of changes: [Change], waiting: Int, by reader: FHIRReader) async throws -> JSONValue {
-    reader.ledger.facts.withLock {
+    reader.notes.facts.withLock {
       $0.disclosure.list = .init(name: "the feed \(name)", type: R4.Task.type, nation: service.nation)
     }
     let words = Dictionary(changes.map { ($0.task, $0.word) }) { first, _ in first }
@@ -139,7 +141,7 @@ struct TaskFeed: Sendable {
     var included: [JSONValue] = []
     for start in stride(from: 0, to: changes.count, by: PagingParameters.countMax) {
       let names = changes[start...].prefix(PagingParameters.countMax).map { (R4.Task.type, $0.task) }
-      let tasks = try await reader.store.current(names, timeout: reader.timeout)
+      let tasks = try await reader.store.within(reader.timeout).current(names)
       for task in tasks {
         let change: JSONValue = [
           "url": "https://quartet.example/StructureDefinition/queue-change",

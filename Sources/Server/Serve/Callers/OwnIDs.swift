@@ -14,7 +14,7 @@ extension RequestContext {
   /// Looks up the caller's own ids and identifiers. This uses the server's permissions, which is safe because the
   /// caller learns only what it wrote itself.
   func lookUp(_ names: [SourceID]) async throws -> [ResourcesBySenderID] {
-    try await cluster.lookUp(names, of: sender, needsAllNations: false, timeout: min(timeout / 2, .seconds(1)))
+    try await cluster.allowingEachRead(min(timeout / 2, .seconds(1))).lookUp(names, of: sender, needsAllNations: false)
   }
 
   /// True if the caller's roles cover the mapping of own ids. Every built-in role does, but a custom one may not.

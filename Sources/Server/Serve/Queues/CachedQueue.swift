@@ -49,14 +49,15 @@ final class CachedQueue: Sendable {
   /// ``watchedKeys``.
   init?(
     _ answer: FHIRReader.ReadResponse, _ response: HTTPResponse, _ page: PagingParameters,
-    _ facts: ReadTracker.RecordedState
+    _ facts: ResponseNotes.Facts, _ snapshot: ReadSnapshot.State
   ) {
-    guard let nation = facts.disclosure.list?.nation, facts.pins.count == 1, let revision = facts.pins["\(nation)"],
-      facts.terms.count == 1, let term = facts.terms.first,
+    guard let nation = facts.disclosure.list?.nation, snapshot.pins.count == 1,
+      let revision = snapshot.pins["\(nation)"],
+      snapshot.terms.count == 1, let term = snapshot.terms.first,
       !answer.json.elements("entry").contains(where: { $0["search"]?["mode"] == "outcome" })
     else { return nil }
     var dependencies: Set<Key> = []
-    for (_, query) in facts.reads {
+    for (_, query) in snapshot.reads {
       let keys: [Key]
       switch query {
       case .rows(let rows, _): keys = rows
@@ -72,13 +73,14 @@ final class CachedQueue: Sendable {
     self.dependencies = dependencies
     self.response = response
     self.page = page
-    reads = facts.reads
+    reads = snapshot.reads
     expiry = facts.reorderedAt
     disclosure = facts.disclosure
     // Locate the `_page` parameter of the `next` link. The first match is the right one, because links precede the
     // entries and any text from the caller in them is percent-encoded.
     nextPosition =
-      answer.json.hasNextPage ? response.body.firstRange(of: "&_page=\(page.nextPosition(at: facts.pins))".utf8) : nil
+      answer.json.hasNextPage
+      ? response.body.firstRange(of: "&_page=\(page.nextPosition(at: snapshot.pins))".utf8) : nil
   }
 
   var size: Int { response.body.count }

@@ -11,7 +11,9 @@ extension RequestContext {
   func answer(from hit: QueueCache.ValidatedQueue) async -> HTTPResponse? {
     guard mayUseQueueCache(of: hit.queue.nation), pass?.refusal(of: hit.queue.reads) == nil,
       UInt32(request.headers["x-max-age-ms"] ?? "0") != nil,
-      let withheld = try? await hit.queue.disclosure.withheld(from: self, in: cluster, isSearch: true)
+      let withheld = await cluster.unlessFailed({
+        try await hit.queue.disclosure.withheld(from: self, in: cluster, isSearch: true)
+      })
     else { return nil }
     let whole: HTTPResponse = hit.queue.response(at: hit.revision)
     guard !withheld.isEmpty else { return applyingIfNoneMatch(whole) }
@@ -21,19 +23,19 @@ extension RequestContext {
 
   /// Returns the response to a queue search that was read from the cluster, and keeps the queue for the next poll.
   func answer(
-    queue answer: FHIRReader.ReadResponse, _ page: PagingParameters, _ ledger: ReadTracker,
+    queue answer: FHIRReader.ReadResponse, _ page: PagingParameters, _ reader: FHIRReader,
     withheld: [String: RestrictionStatus]
   )
     async throws
     -> HTTPResponse
   {
     let whole: HTTPResponse = tagged(answer)
-    var facts: ReadTracker.RecordedState = ledger.facts.withLock { $0 }
+    var facts: ResponseNotes.Facts = reader.notes.facts.withLock { $0 }
     if let queues, let name = CachedQueue.CacheKey(request), page.pins.isEmpty, !page.seeksSilent,
       let nation = facts.disclosure.list?.nation, mayUseQueueCache(of: nation)
     {
       try await facts.disclosure.removeWork(of: self, in: cluster)
-      if let queue = CachedQueue(answer, whole, page, facts) { queues.insert(queue, as: name) }
+      if let queue = CachedQueue(answer, whole, page, facts, reader.snapshot.state) { queues.insert(queue, as: name) }
     }
     return applyingIfNoneMatch(
       withheld.isEmpty ? whole : tagged(FHIRReader.ReadResponse(json: answer.json.masking(withheld))))

@@ -29,7 +29,7 @@ enum ChangedCallSearch {
     query.silent = reader.silent
 
     let name: String = "\(R4.Encounter.type)?service-provider=\(isNationKnown ? service.description : service.code)"
-    reader.ledger.facts.withLock {
+    reader.notes.facts.withLock {
       $0.disclosure.list = .init(name: name, type: R4.Encounter.type, nation: service.nation)
     }
     let found: EncounterFound.Page = try await find(
@@ -45,17 +45,16 @@ enum ChangedCallSearch {
   private static func find(_ query: ChangedCallQuery, after cursor: String?, limit: Int, by reader: FHIRReader)
     async throws -> EncounterFound.Page
   {
-    // The search has a tracker of its own, because it warns of types that the caller may not read. The request's
-    // tracker would turn those refusals into an error.
-    let tracker: ReadTracker = ReadTracker(reader.call.pass, pins: nil)
-    let store: GuardedStore = tracker.guarding(reader.unpinned)
-      .reportingDamage { [damage = reader.ledger.damage] in damage.note($0) }
+    // The search has a log of its own, because it warns of types that the caller may not read. The request's log would
+    // turn those refusals into an error.
+    let (store, gaps) = reader.unpinned.guarded(by: reader.call.pass)
+      .reportingDamage { [gaps = reader.gaps] in gaps.note($0) }.observed()
     do {
-      return try await store.changedEncounters(query, after: cursor, limit: limit, timeout: reader.timeout)
+      return try await store.allowingEachRead(reader.timeout).changedEncounters(query, after: cursor, limit: limit)
     } catch {
       if error.code == .invalid { throw Problem.badRequest(error.message) }
-      if error.code == .unauthorised, var refusal = tracker.facts.withLock({ $0.refusal }) {
-        // The tracker holds the first refusal, which the search may have tolerated.
+      if error.code == .unauthorised, var refusal = gaps.forbidden {
+        // The log holds the first refusal, which the search may have tolerated.
         refusal.message = error.message
         throw refusal
       }

@@ -30,19 +30,24 @@ struct FHIRReader: Sendable {
   let call: RequestContext
   /// The store with the server's own permissions and no pinned revisions, for checks that may fail without failing the
   /// request.
-  let unpinned: GuardedStore
-  let store: GuardedStore
-  let ledger: ReadTracker
+  let unpinned: StoreContext
+  let store: StoreContext
+  let gaps: GapLog
+  let snapshot: ReadSnapshot
+  let notes: ResponseNotes
   let base: String
   let timeout: Interval
   /// The unreachable nations that this response leaves out, because the caller accepts a partial result.
   var silent: [Nation] = []
 
+  /// The store with the caller's permissions, for queries that name their own gaps. ``store`` would fail the request.
+  var tolerant: StoreContext { unpinned.guarded(by: call.pass).observed().store }
+
   func read(_ type: String, _ id: ResourceID) async throws -> ReadResponse {
     if type == AuditEventEndpoint.type, let event = try await AuditEventEndpoint(reader: self).event(id) {
       return ReadResponse(json: event)
     }
-    let found = try await store.newest(type, id, timeout: timeout)
+    let found = try await store.newest(type, id)
     guard !found.isHidden else {
       throw Problem(.gone, "entered-in-error", "the resource was entered in error; only its '_history' can be read")
     }
@@ -58,18 +63,18 @@ struct FHIRReader: Sendable {
   }
 
   func read(_ type: String, _ id: ResourceID, version: UInt64) async throws -> ReadResponse {
-    guard let found = try await store.version(version, type, id, timeout: timeout) else {
+    guard let found = try await store.version(version, type, id) else {
       throw Problem.notFound("the resource has no such version")
     }
-    ledger.facts.withLock { $0.disclosure.isOfPast = true }
+    notes.facts.withLock { $0.disclosure.isOfPast = true }
     return ReadResponse(json: show(found), headers: found.headers)
   }
 
   func history(_ type: String, _ id: ResourceID, _ page: PagingParameters) async throws -> ReadResponse {
-    let current = try await store.newest(type, id, timeout: timeout)
-    ledger.facts.withLock { $0.disclosure.isOfPast = true }
+    let current = try await store.newest(type, id)
+    notes.facts.withLock { $0.disclosure.isOfPast = true }
     let numbers = Array(page.cut((1..<current.name.version + 1).reversed()))
-    let versions = try await store.versions(numbers, upTo: current, timeout: timeout)
+    let versions = try await store.versions(numbers, upTo: current)
     let entries = versions.map { version -> JSONValue in
       let isFirst = version.name.version == 1
       return [
@@ -84,19 +89,20 @@ struct FHIRReader: Sendable {
     // OperationOutcome entry.
     for warning in R4.Encounter(json: current.json)?.archiveWarnings ?? [] { answer.json.tag(warning) }
     for text in page.warnings { answer.json.tag("ignored", text) }
-    if let row = ledger.damage.rows.first {
+    if let row = gaps.damaged.first {
       answer.json.tag("damaged", "Versions are left out, because \(row.warning)")
     }
     return answer
   }
 
   func everything(ofEncounter id: ResourceID, _ page: PagingParameters) async throws -> ReadResponse {
+    if let home = id.home { _ = await store.readingAhead(about: [.encounter(id, near: home)], .wholeCall) }
     await warn(of: R4.Encounter(json: try await require(R4.Encounter.type, id))?.archiveWarnings ?? [])
-    let withheld = try await store.withheldTypes(of: id, timeout: timeout)
+    let withheld = try await store.withheldTypes(of: id)
     // `withheldTypes` finds the resource types that the caller may not read, and in doing so records a permission
     // error. Clear that error, so that the request succeeds without those types. The response names them.
-    if !withheld.isEmpty { ledger.facts.withLock { $0.refusal = nil } }
-    let names: [Name] = try await store.namesOfEverything(of: id, without: withheld, timeout: timeout)
+    if !withheld.isEmpty { gaps.forgetRefusal() }
+    let names: [Name] = try await store.namesOfEverything(of: id, without: withheld)
     if page.offset == 0 { try await nameUnmovedParts(of: names[0].id, besides: names, without: withheld) }
     var answer = try await bundle(of: names, page, including: SearchIncludes(allBesides: names))
     if !withheld.isEmpty {
@@ -109,7 +115,7 @@ struct FHIRReader: Sendable {
 
   func everything(ofPatient id: ResourceID, _ page: PagingParameters) async throws -> ReadResponse {
     try await require(R4.Patient.type, id)
-    let candidates: SearchCandidates = try await store.candidates(inRecordOf: id, timeout: timeout)
+    let candidates: SearchCandidates = try await store.allowingEachRead(timeout).candidates(inRecordOf: id)
     return try await SearchPageScanner(page: page, refinement: SearchRefinement(), reader: self) { _ in candidates }
       .answer(including: SearchIncludes(allBesides: candidates.names))
   }
@@ -123,7 +129,7 @@ struct FHIRReader: Sendable {
     -> ReadResponse
   {
     guard names.count <= PagingParameters.rowsMax else { throw Problem.listTooLong }
-    let found: [StoredVersion] = try await store.current(Array(page.cut(names)), timeout: timeout)
+    let found: [StoredVersion] = try await store.current(Array(page.cut(names)))
     return try await bundle(
       found, page, of: PagingParameters.ResultCount(count: names.count, isWhole: isWhole), including: includes)
   }
@@ -137,42 +143,40 @@ struct FHIRReader: Sendable {
     let (found, relinked) = await correctingOrders(in: matches)
     warnOfStubs(among: found)
     let included = try await includes?.entries(for: found, by: self) ?? []
-    ledger.facts.withLock { $0.warnings += relinked }
-    let isPharmacyList: Bool = ledger.facts.withLock { $0.disclosure.list?.type == R4.MedicationRequest.type }
+    notes.facts.withLock { $0.warnings += relinked }
+    let isPharmacyList: Bool = notes.facts.withLock { $0.disclosure.list?.type == R4.MedicationRequest.type }
     let own: [JSONValue] = isPharmacyList ? await pharmacyEntries(found) : found.map { entry($0) }
     let entries = own + included + outcomeEntries()
     return page.bundle("searchset", entries, of: extent, by: self)
   }
 
   func correctingOrders(in versions: [StoredVersion]) async -> ([StoredVersion], [EncounterWarning]) {
-    await ReadTracker(call.pass, pins: nil).guarding(unpinned).correctingOrders(in: versions, timeout: timeout / 2)
+    await tolerant.within(timeout / 2).correctingOrders(in: versions)
   }
 
   func warn(of found: [EncounterWarning]) async {
     let warnings = await call.disclosing(found, isForCare: false)
-    ledger.facts.withLock { facts in
-      facts.warnings += warnings
-      // An `unchecked` warning tells the caller that related records could not be searched, for example for lack of
-      // permission. So clear any recorded permission error, which would otherwise fail the whole request.
-      if warnings.contains(where: { $0.code == .unchecked }) { facts.refusal = nil }
-    }
+    notes.facts.withLock { $0.warnings += warnings }
+    // An `unchecked` warning tells the caller that related records could not be searched, for example for lack of
+    // permission. So clear any recorded permission error, which would otherwise fail the whole request.
+    if warnings.contains(where: { $0.code == .unchecked }) { gaps.forgetRefusal() }
   }
 
   /// Warns that a list covering many patients may lack archived entries. See
   /// ``EncounterStore/archiveWarnings(in:since:timeout:)``.
   func warnOfArchive(in nations: [Nation], since start: Instant? = nil) async throws {
-    warnOnce(of: try await store.archiveWarnings(in: nations, since: start, timeout: timeout))
+    warnOnce(of: try await store.archiveWarnings(in: nations, since: start))
   }
 
   /// Adds the warnings that the response does not have yet. They must not contain patient data.
   func warnOnce(of warnings: [EncounterWarning]) {
-    ledger.facts.withLock { facts in facts.warnings += warnings.filter { !facts.warnings.contains($0) } }
+    notes.facts.withLock { facts in facts.warnings += warnings.filter { !facts.warnings.contains($0) } }
   }
 
   /// Warns of the stubs among the resources that the response shows, unless a warning already names their calls.
   func warnOfStubs(among versions: [StoredVersion]) {
     let stubs: [VersionedID] = versions.filter { R4.Encounter(json: $0.json)?.archiveFile != nil }.map(\.name)
-    ledger.facts.withLock { facts in
+    notes.facts.withLock { facts in
       let named: [String] = facts.warnings.filter { $0.code == .archived }.flatMap(\.about)
       facts.warnings += EncounterWarning.archived(stubs.filter { !named.contains($0.reference) }.map(\.id))
     }
@@ -181,9 +185,9 @@ struct FHIRReader: Sendable {
   /// Returns an OperationOutcome entry with the response's warnings, such as corrupt rows and unreachable nations.
   /// Returns an empty list if there are none.
   func outcomeEntries(with others: [JSONValue] = []) -> [JSONValue] {
-    var issues = others + ledger.facts.withLock { $0.issues }
-    issues += ledger.damage.rows.map { JSONValue.warning("incomplete", code: "damaged", $0.warning) }
-    issues += ledger.facts.withLock { $0.warnings }.map {
+    var issues = others + notes.facts.withLock { $0.issues }
+    issues += gaps.damaged.map { JSONValue.warning("incomplete", code: "damaged", $0.warning) }
+    issues += notes.facts.withLock { $0.warnings }.map {
       JSONValue.warning(
         [.archived, .beingErased, .partialList].contains($0.code) ? "incomplete" : "business-rule",
         code: $0.code.name, "\($0)"
@@ -196,7 +200,7 @@ struct FHIRReader: Sendable {
       issue.setMember("diagnostics", to: .string("\(nation)"))
       issues.append(issue)
     }
-    if ledger.facts.withLock({ $0.isPatientUnknown }), silent.isEmpty {
+    if notes.facts.withLock({ $0.isPatientUnknown }), silent.isEmpty {
       issues.append(["severity": "warning", "code": "not-found", "details": ["text": "there is no such Patient"]])
     }
     guard !issues.isEmpty else { return [] }
@@ -209,20 +213,20 @@ struct FHIRReader: Sendable {
   /// Returns a stored resource for the response, and registers it for the restriction check and the access log. Every
   /// stored resource that is returned must pass through this.
   private func show(_ version: StoredVersion) -> JSONValue {
-    ledger.facts.withLock { $0.disclosure.shown.append(version) }
+    notes.facts.withLock { $0.disclosure.shown.append(version) }
     return version.served
   }
 
   /// Records the patient or encounter that a search is about, for the access log. Returns its id with its home nation.
   func ask(about type: String, _ id: ResourceID) async throws -> ResourceID {
-    let located = try await store.locate(type, call.storedID(type, id), timeout: timeout)
+    let located = try await store.locate(type, call.storedID(type, id))
     let subjects: [String: Access.Subject] = [
       R4.Patient.type: .patient(located, near: located.home ?? .england),
       R4.Encounter.type: .encounter(located, near: located.home ?? .england),
     ]
-    ledger.facts.withLock { $0.disclosure.asked = subjects[type] }
+    notes.facts.withLock { $0.disclosure.asked = subjects[type] }
     if type == R4.Encounter.type {
-      warnOnce(of: await unpinned.erasureWarnings(aboutCall: located, timeout: timeout / 4))
+      warnOnce(of: await unpinned.within(timeout / 4).erasureWarnings(aboutCall: located))
     }
     return located
   }
@@ -232,7 +236,7 @@ struct FHIRReader: Sendable {
   @discardableResult
   private func require(_ type: String, _ id: ResourceID) async throws -> JSONValue {
     let found: ReadResponse = try await read(type, try await ask(about: type, id))
-    ledger.facts.withLock { $0.disclosure.shown = [] }
+    notes.facts.withLock { $0.disclosure.shown = [] }
     return found.json
   }
 
@@ -241,17 +245,17 @@ struct FHIRReader: Sendable {
   }
 }
 
-extension EncounterStore {
-  func newest(_ type: String, _ id: ResourceID, timeout: Interval) async throws -> StoredVersion {
-    let located = try await locate(type, id, timeout: timeout)
-    guard let found = try await current(type, located, timeout: timeout) else {
+extension StoreContext {
+  func newest(_ type: String, _ id: ResourceID) async throws -> StoredVersion {
+    let located = try await locate(type, id)
+    guard let found = try await current(type, located) else {
       let error = EncounterError(.notFound, "there is no such \(type)", about: ["\(type)/\(id)"])
-      throw Problem.notFound(await mentioningArchive(in: error, timeout: timeout).message)
+      throw Problem.notFound(await mentioningArchive(in: error).message)
     }
     return found
   }
 
-  func version(_ number: UInt64, _ type: String, _ id: ResourceID, timeout: Interval) async throws -> StoredVersion? {
-    try await version(number, upTo: try await newest(type, id, timeout: timeout), timeout: timeout)
+  func version(_ number: UInt64, _ type: String, _ id: ResourceID) async throws -> StoredVersion? {
+    try await version(number, upTo: try await newest(type, id))
   }
 }

@@ -23,13 +23,13 @@ struct MatchParameters: Sendable {
 
 extension FHIRReader {
   func match(_ question: MatchParameters) async throws -> ReadResponse {
-    let all = try await store.match(question.patient, timeout: timeout).patients
+    let all = try await store.match(question.patient).patients
     let ranked = all.filter { $0.isSamePerson || !question.isOnlyCertain }.sorted { $0.percent > $1.percent }
     let matches = ranked.prefix(question.count ?? .max)
     guard matches.count <= PagingParameters.countMax else {
       throw Problem.tooMuch("too many patients match: give more details")
     }
-    let found = try await store.current(matches.map { (R4.Patient.type, $0.patient) }, timeout: timeout)
+    let found = try await store.current(matches.map { (R4.Patient.type, $0.patient) })
     let entries = try found.map { version -> JSONValue in
       var entry = entry(version)
       let match = matches.first { $0.patient == version.name.id && $0.patient.home == version.name.id.home }

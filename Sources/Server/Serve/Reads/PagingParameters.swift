@@ -129,9 +129,9 @@ struct PagingParameters: Sendable {
   func bundle(_ type: String, _ entries: [JSONValue], of extent: ResultCount, by reader: FHIRReader)
     -> FHIRReader.ReadResponse
   {
-    let pins = reader.ledger.facts.withLock { $0.pins }
+    let pins = reader.snapshot.state.pins
     var next: [QueryItem] = offset + count < extent.count ? [("_page", nextPosition(at: pins))] : []
-    if !next.isEmpty, let time = reader.ledger.facts.withLock({ $0.orderedAt }) {
+    if !next.isEmpty, let time = reader.notes.facts.withLock({ $0.orderedAt }) {
       next.append((Self.cursorName, "t\(time.milliseconds)"))
     }
     if let cursor = extent.nextCursor { next.append((Self.cursorName, "\(offset + count).\(cursor)")) }

@@ -24,7 +24,7 @@ struct ReferenceFollower {
 
   private let reader: FHIRReader
   private let subject: Access.Subject
-  private var targets: ReferenceTargets<PermissionCheckedKeyspace>
+  private var targets: ReferenceTargets
   /// The ids of the result's own Binaries. They are compared without a nation, because finding that means reading them.
   private let listedAttachments: Set<String>
   private var seen: Set<String>
@@ -33,18 +33,17 @@ struct ReferenceFollower {
   static func entries(for matches: [StoredVersion], besides listed: [FHIRReader.Name], by reader: FHIRReader)
     async throws -> [JSONValue]
   {
-    guard let subject = reader.ledger.facts.withLock({ $0.disclosure.asked }) else { return [] }
+    guard let subject = reader.notes.facts.withLock({ $0.disclosure.asked }) else { return [] }
     // Owners are looked up with the server's permissions, at the revisions of the page.
-    let tracker = ReadTracker(nil, pins: reader.ledger.facts.withLock { $0.pins })
-    let store: GuardedStore = tracker.guarding(reader.unpinned.without(reader.silent).erased)
-      .reportingDamage { [damage = reader.ledger.damage] in damage.note($0) }
+    let (store, gaps) = reader.unpinned.without(reader.silent).pinned(to: reader.snapshot).logging(to: reader.gaps)
+      .observed()
     var follower = ReferenceFollower(
       reader: reader, subject: subject, targets: ReferenceTargets(for: subject, in: store, timeout: reader.timeout),
       listedAttachments: Set(listed.filter { $0.type == "Binary" }.map(\.id.text)), seen: Set(listed.map { key($0) }))
     var entries: [JSONValue] = []
     var sources: [StoredVersion] = matches
     while !sources.isEmpty {
-      sources = try await tracker.whole { try await follower.follow(sources) }
+      sources = try await gaps.requiringNone { try await follower.follow(sources) }
       entries += sources.map { reader.entry($0, mode: "include") }
     }
     return entries
@@ -68,7 +67,7 @@ struct ReferenceFollower {
     for link in new { if let name = try await admitted(link) { names.append(name) } }
     guard !names.isEmpty else { return [] }
     let (found, warnings) = await reader.correctingOrders(
-      in: try await reader.store.current(names, timeout: reader.timeout))
+      in: try await reader.store.current(names))
     reader.warnOnce(of: warnings)
     return found
   }
@@ -91,7 +90,7 @@ struct ReferenceFollower {
   /// resource refers to would reveal what the mask hides.
   private func unmasked(_ sources: [StoredVersion]) async -> [StoredVersion] {
     guard !sources.isEmpty, reader.call.breakGlass == nil else { return sources }
-    let subjects: [[Access.Subject]?] = await reader.unpinned.subjects(of: sources, timeout: reader.timeout).map {
+    let subjects: [[Access.Subject]?] = await reader.unpinned.within(reader.timeout).subjects(of: sources).map {
       $0.map { $0 + [subject] }
     }
     let check = await RestrictedAccessCheck(
@@ -102,7 +101,7 @@ struct ReferenceFollower {
     if shown.count < sources.count {
       let text: String =
         "the references of entries that may be restricted were not followed: \(RestrictedAccessCheck.advice)"
-      reader.ledger.facts.withLock { $0.issues.append(.warning("suppressed", code: "restricted", text)) }
+      reader.notes.facts.withLock { $0.issues.append(.warning("suppressed", code: "restricted", text)) }
     }
     return shown
   }
@@ -147,13 +146,13 @@ extension FHIRReader {
   func leaveOut(_ reference: String, _ issueType: String, _ text: String) {
     var issue: JSONValue = .warning(issueType, code: "left-out", text)
     issue.setMember("diagnostics", to: .string(reference))
-    ledger.facts.withLock { $0.issues.append(issue) }
+    notes.facts.withLock { $0.issues.append(issue) }
   }
 
   /// Names the call's documents and medication records that still refer to the patient whom it had before a link.
   func nameUnmovedParts(of call: ResourceID, besides listed: [Name], without withheld: [String]) async throws {
     let known: Set<String> = Set(listed.map { "\($0.type)/\($0.id)" })
-    let parts: [String] = try await unpinned.without(silent).contextParts(ofEarlierPatientsOf: call, timeout: timeout)
+    let parts: [String] = try await unpinned.without(silent).within(timeout).contextParts(ofEarlierPatientsOf: call)
     let text: String =
       "a part of this call is left out, because it names the call's earlier patient: have its sender resend it with the present one"
     for part in parts where !known.contains(part) && !withheld.contains(where: { part.hasPrefix("\($0)/") }) {

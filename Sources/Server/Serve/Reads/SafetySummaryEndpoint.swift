@@ -40,15 +40,16 @@ enum SafetySummaryEndpoint {
 
   static func answer(_ type: String, _ id: ResourceID, by reader: FHIRReader) async throws -> FHIRReader.ReadResponse {
     let call: RequestContext = reader.call
-    let stored: StoredVersion = try await reader.store.newest(type, id, timeout: reader.timeout)
+    if type == R4.Encounter.type, id.home != nil {
+      _ = await reader.store.readingAhead(for: .call(id), SafetySummary.Source.allCases)
+    }
+    let stored: StoredVersion = try await reader.store.within(reader.timeout).newest(type, id)
     let home: Nation = stored.name.id.home ?? .england
-    // Use a separate store, so that the summary can report failed reads as gaps. `reader.store` would fail the whole
-    // request.
-    let store: GuardedStore = ReadTracker(call.pass, pins: nil).guarding(reader.unpinned)
+    let store: StoreContext = reader.tolerant
     var summary: SafetySummary =
       type == R4.Encounter.type
-      ? try await store.safetySummary(of: stored.name.id, timeout: reader.timeout)
-      : try await store.safetySummary(ofItem: stored.name.id, timeout: reader.timeout)
+      ? try await store.within(reader.timeout).safetySummary(of: stored.name.id)
+      : try await store.within(reader.timeout).safetySummary(ofItem: stored.name.id)
 
     let subjects: [Access.Subject] = Access.Subject.all(of: stored) + summary.records.map { .patient($0, near: home) }
     let clearance = await RestrictedAccessCheck(
@@ -124,11 +125,11 @@ extension FHIRReader {
       call.pass?.works(on: $0.name.type, in: $0.name.id.home ?? .england) != false
     }
     guard isForCare else { return items.map { entry($0) } }
-    var orders: [ListedOrder] = await ReadTracker(call.pass, pins: nil).guarding(unpinned).addingSafetyFacts(
-      to: items.map { ListedOrder(id: $0.name.id, json: $0.json) }, timeout: timeout / 2)
+    var orders: [ListedOrder] = await tolerant.within(timeout / 2).addingSafetyFacts(
+      to: items.map { ListedOrder(id: $0.name.id, json: $0.json) })
     await guardFlags(of: &orders)
     let warnings = await call.disclosing(orders.flatMap(\.warningsWithSubstances), isForCare: true)
-    ledger.facts.withLock { $0.warnings += warnings }
+    notes.facts.withLock { $0.warnings += warnings }
     let base = "https://quartet.example/StructureDefinition/"
     return zip(items, orders).map { item, order in
       var facts: [JSONValue] = []

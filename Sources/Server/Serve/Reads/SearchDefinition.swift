@@ -24,7 +24,7 @@ struct SearchDefinition: Sendable {
     let limit: Int
     let includes: SearchIncludes
 
-    var store: GuardedStore { reader.store }
+    var store: StoreContext { reader.store }
     var timeout: Interval { reader.timeout }
 
     /// Returns the first value of the parameter that `read` can parse, or nil if the parameter was not given.
@@ -66,10 +66,10 @@ struct SearchDefinition: Sendable {
     func ofPatient(_ type: String) async throws -> SearchCandidates {
       do {
         let patient = try await reference(to: R4.Patient.type)
-        _ = try await store.read(R4.Patient.self, patient, timeout: timeout)
-        return try await store.candidates(inRecordOf: patient, only: type, limit: limit, timeout: timeout)
+        _ = try await store.read(R4.Patient.self, patient)
+        return try await store.allowingEachRead(timeout).candidates(inRecordOf: patient, only: type, limit: limit)
       } catch let error as EncounterError where error.code == .notFound {
-        reader.ledger.facts.withLock { $0.isPatientUnknown = true }
+        reader.notes.facts.withLock { $0.isPatientUnknown = true }
         return SearchCandidates(type, [])
       }
     }
@@ -80,7 +80,7 @@ struct SearchDefinition: Sendable {
       {
         // If several patients have the number, fail instead of picking the one for whom it is verified, because another
         // of the records may hold an allergy.
-        guard let holder = try await store.person(with: number, prefersVerified: false, timeout: timeout) else {
+        guard let holder = try await store.allowingEachRead(timeout).person(with: number, prefersVerified: false) else {
           throw EncounterError(.notFound, "no patient has this number")
         }
         return try await reader.ask(about: type, holder.record.name.id)
@@ -109,8 +109,8 @@ struct SearchDefinition: Sendable {
 
     /// Looks up one of the caller's identifiers, and warns if the result is empty or may be incomplete.
     func lookUp(_ name: SourceID) async throws -> ResourcesBySenderID {
-      let found: ResourcesBySenderID = try await store.lookUp(
-        [name], of: reader.call.sender, needsAllNations: true, timeout: timeout)[0]
+      let found: ResourcesBySenderID = try await store.allowingEachRead(timeout).lookUp(
+        [name], of: reader.call.sender, needsAllNations: true)[0]
       let text: String =
         found.isTruncated
         ? "so many resources have this identifier that the oldest may be missing"
@@ -218,11 +218,11 @@ struct SearchDefinition: Sendable {
     func question(limit: Int) -> SearchArguments {
       SearchArguments(search: self, criteria: page.criteria, reader: reader, limit: limit, includes: includes)
     }
-    reader.ledger.facts.withLock { $0.orderedAt = page.orderedAt }
+    reader.notes.facts.withLock { $0.orderedAt = page.orderedAt }
     if let make { return try await make(question(limit: page.rowsNeeded), page) }
     if type != R4.Slot.type, let item = page.criteria.first(where: { Self.listParameters.contains($0.name) }) {
       let nation = Nation(String(item.value.prefix { $0 != "/" })) ?? .england
-      reader.ledger.facts.withLock {
+      reader.notes.facts.withLock {
         $0.disclosure.list = .init(
           name: "\(type)?\(item.name)=\(item.value)", type: type, nation: nation,
           isFilteredByContent: others(among: page.criteria).contains { !["status", "_sort"].contains($0.name) })
@@ -235,7 +235,7 @@ struct SearchDefinition: Sendable {
         // service's list of open calls has no stubs.
         if type == R4.Encounter.type, !Self.listParameters.contains(parameters[0].name) {
           found.warnings += try await reader.store.archiveWarnings(
-            about: found.names.map(\.id), timeout: reader.timeout)
+            about: found.names.map(\.id))
         }
         return found
       } catch let error as EncounterError where error.code == .notFound {

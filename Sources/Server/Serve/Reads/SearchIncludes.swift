@@ -94,13 +94,13 @@ struct SearchIncludes: Sendable {
         seen.insert("\(id) \(id.home ?? home ?? .england)").inserted
       else { continue }
       do {
-        let located = try await reader.store.locate(type, id, near: home, timeout: reader.timeout)
+        let located = try await reader.store.locate(type, id, near: home)
         if !reader.silent.contains(where: { $0 == located.home }) { names.append((type, located)) }
       } catch {
         // Skip a reference that is not found, because its target may be stored in another system.
         guard error.code == .notFound else { throw error }
       }
     }
-    return try await reader.store.current(names, timeout: reader.timeout).filter { !$0.isHidden }
+    return try await reader.store.current(names).filter { !$0.isHidden }
   }
 }

@@ -38,10 +38,10 @@ struct SearchPageScanner {
         continue
       }
       let slice: ArraySlice<FHIRReader.Name> = candidates.names.prefix(limit)[position...].prefix(Self.sliceLength)
-      let selection = try await candidates.select(try await reader.store.current(Array(slice), timeout: reader.timeout))
+      let selection = try await candidates.select(try await reader.store.current(Array(slice)))
       if !refinement.isEmpty {
         let subjects: [Access.Subject] = selection.members.flatMap(Access.Subject.all)
-        reader.ledger.facts.withLock { $0.disclosure.narrowed.formUnion(subjects) }
+        reader.notes.facts.withLock { $0.disclosure.narrowed.formUnion(subjects) }
       }
       matches.add(selection.members, from: slice)
       doubtful += selection.doubtful
@@ -90,6 +90,6 @@ private struct MatchCollector {
   func onPage(by reader: FHIRReader) async throws -> [StoredVersion] {
     guard refinement.isSorted else { return kept }
     let names: [FHIRReader.Name] = page.cut(unsorted.sorted { $0.place < $1.place }).map(\.name)
-    return try await reader.store.current(names, timeout: reader.timeout)
+    return try await reader.store.current(names)
   }
 }

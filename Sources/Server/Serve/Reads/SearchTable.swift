@@ -23,7 +23,7 @@ extension SearchDefinition {
       {
         do {
           let id = try await question.reader.call.storedID(type, id)
-          let found = try await question.store.newest(type, id, timeout: question.timeout)
+          let found = try await question.store.newest(type, id)
           if !found.isHidden, !ids.contains(id) { ids.append(found.name.id) }
         } catch  where Problem(error).status == .notFound {
           guard ArchivableResources.types.contains(type) else { continue }
@@ -60,7 +60,7 @@ extension SearchDefinition {
     ) {
       if let name = $0.ownIdentifier(of: "Patient") { return try await $0.lookUp(name).searchResults.map(\.survivor) }
       let number: PatientNumber = try $0.value(PatientNumber.init(searchValue:))
-      return try await $0.store.findPatients(number, timeout: $0.timeout).patients.map(\.patient)
+      return try await $0.store.readingAhead(holdersOf: number).findPatients(number).patients.map(\.patient)
     }
   ]
 
@@ -76,14 +76,14 @@ extension SearchDefinition {
     ["patient", "subject"].map { name in
       SearchDefinition("Encounter", reference(name, to: "Patient")) {
         let found: (calls: [EncounterFound], warnings: [EncounterWarning]) = try await $0.store.encountersAndWarnings(
-          of: try await $0.reference(to: "Patient"), limit: $0.limit, timeout: $0.timeout)
+          of: try await $0.reference(to: "Patient"), limit: $0.limit)
         $0.reader.warnOnce(of: found.warnings)
         return found.calls.map(\.encounter)
       }
     } + [
       SearchDefinition("Encounter", text("open-at")) {
         try await $0.store.openEncounters(
-          at: try $0.value(ReferenceParser.service), limit: $0.limit, timeout: $0.timeout
+          at: try $0.value(ReferenceParser.service), limit: $0.limit
         )
         .map(\.encounter)
       },
@@ -101,7 +101,7 @@ extension SearchDefinition {
       type, name in
       SearchDefinition(scanning: type, reference(name, to: "Encounter")) {
         try await $0.store.parts(
-          type, of: try await $0.reference(to: "Encounter"), limit: $0.limit, timeout: $0.timeout)
+          type, of: try await $0.reference(to: "Encounter"), limit: $0.limit)
       }
     }
 
@@ -127,15 +127,15 @@ extension SearchDefinition {
         let due = try $0.optional(
           "due-before", { SearchDate($0.first?.isNumber == true ? "lt" + $0 : $0)?.upperBoundAlone })
       else {
-        return try await $0.store.dispatchQueue(of: service, limit: $0.limit, timeout: $0.timeout).map(\.task)
+        return try await $0.store.dispatchQueue(of: service, limit: $0.limit).map(\.task)
       }
-      return try await $0.store.breaching(before: due, of: service, limit: $0.limit, timeout: $0.timeout).map(\.task)
+      return try await $0.store.breaching(before: due, of: service, limit: $0.limit).map(\.task)
     },
     SearchDefinition("Task", text("callback-queue")) { question in
       let (items, now) = try await question.store.callbacksInKeyOrder(
-        of: try question.value(ReferenceParser.service), atLeast: question.limit, timeout: question.timeout)
+        of: try question.value(ReferenceParser.service), atLeast: question.limit)
       let retries: [Instant] = items.filter { $0.originalDeadline != nil }.compactMap(\.deadline)
-      let time: Instant = question.reader.ledger.facts.withLock { facts in
+      let time: Instant = question.reader.notes.facts.withLock { facts in
         let time: Instant = facts.orderedAt ?? now
         if !retries.isEmpty { facts.orderedAt = time }
         facts.reorderedAt = retries.filter { $0 > time }.min()
@@ -144,7 +144,7 @@ extension SearchDefinition {
       return items.withRetriesInPlace(at: time).prefix(question.limit).map(\.task)
     },
     SearchDefinition("Task", text("unit", "NATION/ODS/CALLSIGN")) {
-      try await $0.store.task(of: try $0.value(ReferenceParser.unit), timeout: $0.timeout).map { [$0] } ?? []
+      try await $0.store.task(of: try $0.value(ReferenceParser.unit)).map { [$0] } ?? []
     },
   ]
 
@@ -172,8 +172,7 @@ extension SearchDefinition {
       guard let (nation, service, from, before) = try await period(question, "start") else { return [] }
       return try await question.store.slots(
         ofService: service, at: nation, from: from, before: before,
-        status: try question.optional("status") { SlotStatus(rawValue: $0) }, limit: question.limit,
-        timeout: question.timeout
+        status: try question.optional("status") { SlotStatus(rawValue: $0) }, limit: question.limit
       ).map(\.slot)
     },
     SearchDefinition(
@@ -182,10 +181,10 @@ extension SearchDefinition {
     ) { question in
       guard let (nation, service, from, before) = try await period(question, "date") else { return [] }
       return try await question.store.appointments(
-        ofService: service, at: nation, from: from, before: before, limit: question.limit, timeout: question.timeout)
+        ofService: service, at: nation, from: from, before: before, limit: question.limit)
     },
     SearchDefinition("Appointment", reference("holds-slot", to: "Slot")) {
-      try await $0.store.holder(ofSlot: try await $0.reference(to: "Slot"), timeout: $0.timeout).map { [$0] } ?? []
+      try await $0.store.holder(ofSlot: try await $0.reference(to: "Slot")).map { [$0] } ?? []
     },
   ]
 
@@ -201,7 +200,7 @@ extension SearchDefinition {
       // The check character may be '+', which arrives as a blank unless it was percent-encoded.
       let restored: String? = try? PrescriptionNumber(number.replacing(" ", with: "+")).text
       return try await $0.store.prescription(
-        form == .electronic ? restored ?? number : number, form, timeout: $0.timeout
+        form == .electronic ? restored ?? number : number, form
       ).map(\.id)
     },
     SearchDefinition("MedicationRequest", text("pharmacy", "ODS")) { question in
@@ -209,7 +208,7 @@ extension SearchDefinition {
       var items: [ResourceID] = []
       for nation in Nation.allCases where items.count < question.limit {
         items += try await question.store.prescriptions(
-          forPharmacy: pharmacy, issuedIn: nation, limit: question.limit - items.count, timeout: question.timeout
+          forPharmacy: pharmacy, issuedIn: nation, limit: question.limit - items.count
         ).map(\.item)
       }
       try await question.reader.warnOfArchive(in: Nation.allCases)
@@ -221,7 +220,7 @@ extension SearchDefinition {
         return OutboxChannel(rawValue: code).map { (nation, $0) }
       }
       guard let end = Instant("9999-12-31T00:00:00Z") else { preconditionFailure("instants reach the year 9999") }
-      return try await $0.store.outbox(channel, of: nation, before: end, limit: $0.limit, timeout: $0.timeout).map(
+      return try await $0.store.outbox(channel, of: nation, before: end, limit: $0.limit).map(
         \.message)
     },
   ]

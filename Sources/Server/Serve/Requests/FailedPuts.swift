@@ -31,8 +31,10 @@ struct FailedPuts: Sendable {
     failed += [request.query].compactMap { $0.flatMap { name(in: "\(type)?\($0)") } }
     // An id that was never used leads to no wrong resource. What is about a patient can also be found in other ways.
     if type != R4.Patient.type, PatientReference(in: resource) == nil,
-      let found = try? await call.cluster.lookUp(
-        failed, of: call.sender, needsAllNations: true, timeout: call.timeout / 2)
+      let found = await call.cluster.unlessFailed({
+        try await call.cluster.allowingEachRead(call.timeout / 2).lookUp(
+          failed, of: call.sender, needsAllNations: true)
+      })
     {
       failed = zip(failed, found).filter { !$1.matches.isEmpty }.map(\.0)
     }
@@ -73,8 +75,10 @@ struct FailedPuts: Sendable {
     let path: [String] = request.ownPath
     guard request.query == nil, path.count == 2, let field: String = ["Medication": "code", "Binary": "data"][path[0]],
       let own: ResourceID = ResourceID(path[1]),
-      let id = try? await call.cluster.locate(path[0], call.storedID(path[0], own), timeout: call.timeout),
-      let stored = try? await call.cluster.current(path[0], id, timeout: call.timeout)
+      let id = await call.cluster.unlessFailed({
+        try await call.cluster.within(call.timeout).locate(path[0], call.storedID(path[0], own))
+      }),
+      let stored = await call.cluster.unlessFailed({ try await call.cluster.within(call.timeout).current(path[0], id) })
     else { return false }
     return stored.json[field]?.withSortedMembers == resource[field]?.withSortedMembers
   }

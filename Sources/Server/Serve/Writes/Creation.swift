@@ -66,7 +66,11 @@ extension FHIRWriter {
     let name = saved.names[0]
     if saved.isNew[0], let performed = saved.performed { return await answer(.created, name, of: performed) }
     var found = saved.found
-    if found == nil { found = try? await store.version(name.version, name.type, name.id, timeout: call.timeout) }
+    if found == nil {
+      found = await store.unlessFailed({
+        try await store.within(call.timeout).version(name.version, name.type, name.id)
+      })
+    }
     var response = answer(.ok, name, found, warnings: saved.warnings)
     if let found, response.body == found.served.serialized() {
       response.body = await call.disclosing(found).serialized()
@@ -107,7 +111,7 @@ extension FHIRWriter {
       }
       var isNew = saved.isNew[place]
       if saved.performed?.isRepeat == true, !writes[place].isPut, !writes[place].condition.isEmpty {
-        isNew = (try? await didCreate(name)) ?? isNew
+        isNew = await call.cluster.unlessFailed { try await didCreate(name) } ?? isNew
       }
       entries.append(await entry(name, isNew: isNew, warnings: warnings))
     }
@@ -119,7 +123,9 @@ extension FHIRWriter {
   private func entry(_ name: VersionedID, isNew: Bool, warnings: [EncounterWarning]) async -> JSONValue {
     let wish = call.request.preference("return")
     let stored =
-      wish == "representation" ? try? await store.version(name.version, name.type, name.id, timeout: call.timeout) : nil
+      wish == "representation"
+      ? await store.unlessFailed { try await store.within(call.timeout).version(name.version, name.type, name.id) }
+      : nil
     var resource = stored?.served
     if let stored, !isNew { resource = await call.disclosing(stored) }
     let isSkipped: Bool = warnings.contains { $0.code == .olderVersion }
@@ -140,7 +146,7 @@ extension FHIRWriter {
   /// conditional create can then accept the record as its match, even if the record has been amended since.
   func didCreate(_ record: VersionedID) async throws -> Bool {
     do {
-      return try await store.history(record.type, record.id, timeout: call.timeout).last?.request == request.id
+      return try await store.within(call.timeout).history(record.type, record.id).last?.request == request.id
     } catch {
       throw error.code == .notFound ? EncounterError.archivedRequest : error
     }
@@ -213,7 +219,7 @@ extension FHIRWriter {
 
   /// Returns the nation that has carried this request out before, if any.
   func nationOfEarlierAttempt() async throws -> Nation? {
-    request.isNew ? nil : try await store.home(ofRequest: request.id, timeout: min(call.timeout, .seconds(1)))
+    request.isNew ? nil : try await store.within(min(call.timeout, .seconds(1))).home(ofRequest: request.id)
   }
 
   private func save(_ submissions: [SubmittedResource]) async throws -> SaveResult {
@@ -251,7 +257,8 @@ extension FHIRWriter {
     guard submissions.contains(where: \.needsLookUp), let nation = try await nationOfEarlierAttempt() else {
       return nil
     }
-    if submissions.count == 1, let resolver = try? await ReferenceResolver(writer: self, submissions),
+    if submissions.count == 1,
+      let resolver = await call.cluster.unlessFailed({ try await ReferenceResolver(writer: self, submissions) }),
       let found = resolver.existing[0], try await didCreate(found.name)
     {
       return SaveResult(existing: [found], warnings: resolver.warnings)
@@ -277,7 +284,7 @@ extension FHIRWriter {
       return refusal
     }
     for number in PersonIdentity(patient: patient.json).verified {
-      if try await !store.findPatients(number, timeout: call.timeout).patients.isEmpty { return refusal }
+      if try await !store.within(call.timeout).findPatients(number).patients.isEmpty { return refusal }
     }
     return Problem.unavailable("another request is registering one of this patient's numbers: retry shortly")
   }

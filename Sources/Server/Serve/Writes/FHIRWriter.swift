@@ -8,7 +8,7 @@ import QuartetJSON
 /// a retry as the same operation.
 struct FHIRWriter: Sendable {
   let call: RequestContext
-  let store: GuardedStore
+  let store: StoreContext
   var request: Request
 
   static let updatedTypes: [String] = [R4.Patient.type, R4.Encounter.type] + SaveResources.findingTypes
@@ -19,8 +19,7 @@ struct FHIRWriter: Sendable {
   /// nation, a request and its retry could write to two different resources.
   func locate(_ type: String, _ id: ResourceID) async throws -> ResourceID {
     let id = try await call.storedID(type, id)
-    let ledger = ReadTracker(call.pass, pins: [:])
-    return try await ledger.whole { try await ledger.guarding(call.cluster).locate(type, id, timeout: call.timeout) }
+    return try await call.cluster.guarded(by: call.pass).within(call.timeout).whole { try await $0.locate(type, id) }
   }
 
   func update(_ type: String, _ named: ResourceID) async throws -> HTTPResponse {
@@ -36,8 +35,8 @@ struct FHIRWriter: Sendable {
     let performed = try await Self.refusingMissingReferences(besides: "\(type)/\(id)") {
       if type == R4.Patient.type { return try await writer.amend(located, to: given) }
       let request: Request = try writer.versioned(by: given)
-      let before: JSONValue? = try await store.version(
-        request.expectedVersion ?? 0, type, located, timeout: call.timeout)?.json
+      let before: JSONValue? = try await store.within(call.timeout).version(
+        request.expectedVersion ?? 0, type, located)?.json
       let own: OwnReferences = try await OwnReferences(in: [json], besidesThoseOf: before, for: call)
       var revision = ReviseFinding(located, to: json)
       do {
@@ -74,9 +73,9 @@ struct FHIRWriter: Sendable {
     guard let type = resource["resourceType"]?.string,
       let number = UInt64(resource["meta"]?["versionId"]?.string ?? ""),
       let time = Instant(resource["meta"]?["lastUpdated"]?.string ?? ""),
-      let newest = try await store.current(type, record, timeout: call.timeout)
+      let newest = try await store.within(call.timeout).current(type, record)
     else { return nil }
-    return try await store.version(number, upTo: newest, timeout: call.timeout)?.storedAt == time ? number : nil
+    return try await store.within(call.timeout).version(number, upTo: newest)?.storedAt == time ? number : nil
   }
 
   /// Checks the preconditions that are not a single expected version: `If-None-Match`, and `If-Match` with `*` or
@@ -87,11 +86,11 @@ struct FHIRWriter: Sendable {
     let wanted = try EntityTags("if-match", of: call.request)
     let unwanted = try EntityTags("if-none-match", of: call.request)
     guard unwanted != nil || wanted != nil && wanted?.single == nil else { return self }
-    var version = try await store.newest(type, id, timeout: call.timeout).name.version
+    var version = try await store.within(call.timeout).newest(type, id).name.version
     // A retry of an applied request would fail its preconditions against the version that it wrote itself. So check
     // them against the version before that one.
     if !request.isNew,
-      let made = try await store.history(type, id, timeout: call.timeout).first(where: { $0.request == request.id })
+      let made = try await store.within(call.timeout).history(type, id).first(where: { $0.request == request.id })
     {
       version = made.version - 1
     }
@@ -131,7 +130,7 @@ struct FHIRWriter: Sendable {
     }
     guard let patient = R4.Patient(json: json) else { throw Problem.badRequest("the resource must be a Patient") }
     guard
-      let before = try await store.version(request.expectedVersion ?? 0, R4.Patient.type, id, timeout: call.timeout)?
+      let before = try await store.within(call.timeout).version(request.expectedVersion ?? 0, R4.Patient.type, id)?
         .json
     else { throw Problem.wrongVersion("the resource has no such version: read it again") }
     let own: OwnReferences = try await OwnReferences(in: [json], besidesThoseOf: before, for: call)
@@ -158,9 +157,9 @@ struct FHIRWriter: Sendable {
   private func mayLiftRestriction(_ patient: R4.Patient, of id: ResourceID, _ request: Request) async throws -> Bool {
     let earlier: StoredVersion? =
       if let version = request.expectedVersion {
-        try await store.version(version, R4.Patient.type, id, timeout: call.timeout)
+        try await store.within(call.timeout).version(version, R4.Patient.type, id)
       } else {
-        try await store.newest(R4.Patient.type, id, timeout: call.timeout)
+        try await store.within(call.timeout).newest(R4.Patient.type, id)
       }
     return earlier.flatMap { R4.Patient(json: $0.json) }.map(patient.mayLiftRestriction) ?? false
   }
@@ -194,7 +193,7 @@ struct FHIRWriter: Sendable {
   private func amendComplaint(of id: ResourceID, to json: JSONValue, _ given: JSONValue) async throws -> HTTPResponse {
     let request = try versioned(by: given)
     guard
-      var before = try await store.version(request.expectedVersion ?? 0, R4.Encounter.type, id, timeout: call.timeout)?
+      var before = try await store.within(call.timeout).version(request.expectedVersion ?? 0, R4.Encounter.type, id)?
         .json
     else { throw Problem.wrongVersion("the resource has no such version: read it again") }
     if let reasons = json["reasonCode"] { before.setMember("reasonCode", to: reasons) }
@@ -242,7 +241,9 @@ struct FHIRWriter: Sendable {
   /// Reads the written version back for the response. The write is already committed, so a failed read is not an error.
   func answer<Result>(_ status: HTTPStatus, _ name: VersionedID, of performed: Performed<Result>) async -> HTTPResponse
   {
-    let stored = try? await store.version(name.version, name.type, name.id, timeout: call.timeout)
+    let stored = await store.unlessFailed {
+      try await store.within(call.timeout).version(name.version, name.type, name.id)
+    }
     return answer(status, name, stored, warnings: performed.warnings).noting(performed)
   }
 

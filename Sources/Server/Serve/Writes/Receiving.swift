@@ -54,12 +54,12 @@ extension FHIRWriter {
   }
 
   private func attempt(_ writes: [PlainWrite], _ given: [FHIRTransactionEntry]) async throws -> SaveResult {
-    var lookups: ArraySlice<ResourcesBySenderID> = try await call.cluster.lookUp(
-      given.compactMap(\.name), of: call.sender, needsAllNations: true, timeout: call.timeout / 2)[...]
+    var lookups: ArraySlice<ResourcesBySenderID> = try await call.cluster.allowingEachRead(call.timeout / 2).lookUp(
+      given.compactMap(\.name), of: call.sender, needsAllNations: true)[...]
     // An archived resource leaves nothing under its generated id, so take a missing one for archived if it can be.
     for (place, write) in zip(writes, given).filter({ $0.1.name != nil }).map(\.0).enumerated() where writes.count > 1 {
       guard lookups[place].matches.isEmpty, ArchivableResources.types.contains(write.type), let id = write.id,
-        id.isMadeHere, let home = id.home, try await !store.archiveWarnings(in: [home], timeout: call.timeout).isEmpty
+        id.isMadeHere, let home = id.home, try await !store.within(call.timeout).archiveWarnings(in: [home]).isEmpty
       else { continue }
       lookups[place].matches = [ResourcesBySenderID.Match(id, isByStoreID: true)]
     }
@@ -85,8 +85,8 @@ extension FHIRWriter {
         }
       }
       operation.warnings += operation.entries.compactMap(PlainWriteRules.warning)
-      operation.warnings += await call.cluster.warningsOfImportedDuplicates(
-        among: operation.entries, timeout: call.timeout / 8)
+      operation.warnings += await call.cluster.allowingEachRead(call.timeout / 8).warningsOfImportedDuplicates(
+        among: operation.entries)
       var request: Request = request
       request.isDivisible = true
       let performed: Performed<Written> = try await perform(operation, as: request)
@@ -97,7 +97,7 @@ extension FHIRWriter {
   }
 
   private func plan(_ writes: [PlainWrite], _ entries: [FHIRTransactionEntry]) async throws -> ReceiveResources {
-    var planner: TransactionPlanner<PermissionCheckedKeyspace> = try await TransactionPlanner(
+    var planner: TransactionPlanner = try await TransactionPlanner(
       entries, of: request, base: call.base, store: store, directory: call.cluster)
     return try planner.operation(for: writes.map(\.arguments), secrets: store.secrets)
   }
@@ -116,8 +116,8 @@ extension FHIRWriter {
     {
       guard let patient, !new.contains(patient) else { continue }
       for (type, places) in Dictionary(grouping: places, by: { entries[$0].type }) {
-        let lookups: [SourceID: ResourcesBySenderID] = try await store.lookUp(
-          type, inRecordOf: locate(R4.Patient.type, patient), for: call.sender, timeout: call.timeout)
+        let lookups: [SourceID: ResourcesBySenderID] = try await store.allowingEachRead(call.timeout).lookUp(
+          type, inRecordOf: locate(R4.Patient.type, patient), for: call.sender)
         for place in places {
           entries[place].match = try entries[place].name.flatMap { lookups[$0] }?.onlyMatch(of: type)
           if entries[place].match != nil { hasFound = true }
@@ -140,7 +140,7 @@ extension FHIRWriter {
     let names: [SourceID] = Array(subjects.keys)
     for (name, lookup) in zip(names, try await call.lookUp(names).map(\.ofPlainWrites)) where !lookup.matches.isEmpty {
       for record in (subjects[name] ?? []).subtracting(lookup.matches.map(\.survivor)) {
-        let survivor: ResourceID? = try await store.active(record, timeout: call.timeout)
+        let survivor: ResourceID? = try await store.within(call.timeout).active(record)
         guard !lookup.matches.contains(where: { $0.survivor == survivor }) else { continue }
         throw Problem.invalid(
           "subject",

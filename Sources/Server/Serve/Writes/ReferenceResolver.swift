@@ -57,7 +57,7 @@ struct ReferenceResolver: Sendable {
       let isWithdrawn = submission.json.isEnteredInError
       guard let id = try await match(submission.type, condition, alsoWithdrawn: isWithdrawn) else { continue }
       try await requireOwnNumber(in: submission)
-      existing[place] = try await writer.store.newest(submission.type, id, timeout: timeout)
+      existing[place] = try await writer.store.within(timeout).newest(submission.type, id)
     }
   }
 
@@ -66,9 +66,9 @@ struct ReferenceResolver: Sendable {
   private func requireOwnNumber(in submission: SubmittedResource) async throws {
     let member = submission.json.patientMember
     guard let patient, let subject = submission.json[member], let number = subject.patientNumber else { return }
-    let own = PersonIdentity(patient: try await writer.store.newest(R4.Patient.type, patient, timeout: timeout).json)
+    let own = PersonIdentity(patient: try await writer.store.within(timeout).newest(R4.Patient.type, patient).json)
     guard !own.numbers.contains(number) else { return }
-    let holder = try await writer.store.person(with: number, timeout: timeout)?.record.name.id
+    let holder = try await writer.store.allowingEachRead(timeout).person(with: number)?.record.name.id
     if holder == patient || holder == nil && !own.numbers.contains(where: { $0.scheme == number.scheme }) { return }
     let path = "\(submission.type).\(member)"
     throw Problem.invalid(
@@ -98,7 +98,7 @@ struct ReferenceResolver: Sendable {
 
   private mutating func existingPatient(_ submission: SubmittedResource) async throws -> StoredVersion? {
     guard case .number(let number) = submission.condition,
-      let (record, identity, isStale) = try await writer.store.person(with: number, timeout: timeout)
+      let (record, identity, isStale) = try await writer.store.allowingEachRead(timeout).person(with: number)
     else { return nil }
     // A stored record has this patient number, so check that it describes the same person. Skip the check if it is
     // identical to the submitted record, even if both have too few details to prove an identity.
@@ -115,7 +115,7 @@ struct ReferenceResolver: Sendable {
     if isStale { warnings.append(.staleRecord(record.name.id)) }
     // The server reads what the caller stated last with its own permissions, as it does the caller's own ids.
     let details = AdditionalPatientDetails(to: record.name.id, submission.json, from: writer.call.sender.source)
-    hasNews = try await writer.call.cluster.isNews(details, beside: record.json, isStale: isStale, timeout: timeout)
+    hasNews = try await writer.call.cluster.within(timeout).isNews(details, beside: record.json, isStale: isStale)
     return record
   }
 
@@ -164,7 +164,7 @@ struct ReferenceResolver: Sendable {
 
   private mutating func record(of patient: ResourceID, _ type: String) async throws -> [Found] {
     if records[type] == nil {
-      records[type] = try await writer.store.conditionTargets(type, of: patient, timeout: timeout)
+      records[type] = try await writer.store.allowingEachRead(timeout).conditionTargets(type, of: patient)
     }
     return records[type] ?? []
   }
@@ -291,7 +291,7 @@ struct ReferenceResolver: Sendable {
 
 extension FHIRWriter {
   func patient(with number: PatientNumber, at path: String) async throws -> ResourceID {
-    guard let holder = try await store.person(with: number, timeout: call.timeout) else {
+    guard let holder = try await store.allowingEachRead(call.timeout).person(with: number) else {
       throw Problem(
         .unprocessableContent, "not-found", "no patient has the number in '\(path)': create the patient first", at: path
       )

@@ -16,7 +16,7 @@ struct CorrectedDetailsTests {
 
   init() throws {
     ada = try Sample.patient("9434765919")
-    feed = try FHIRCaller.with(role: "records", named: "feed", on: shelf.store.erased)
+    feed = try FHIRCaller.with(role: "records", named: "feed", on: shelf.store.context)
   }
 
   @discardableResult

@@ -98,7 +98,7 @@ struct ParityCluster {
     return answer?.elements("warnings").compactMap { $0["message"]?.string }
   }
 
-  func caller() throws -> FHIRCaller { try FHIRCaller.with(role: "records", on: shelf.store.erased) }
+  func caller() throws -> FHIRCaller { try FHIRCaller.with(role: "records", on: shelf.store.context) }
 
   private func callOperation(with json: JSONValue, _ type: String) async throws -> [String]? {
     let operations: [String: (path: String, values: JSONValue)] = [

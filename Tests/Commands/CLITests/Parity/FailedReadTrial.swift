@@ -245,7 +245,7 @@ struct FailedReadTrial {
     try await check(
       name,
       { store in
-        let answer = try await FHIRCaller.with(role: "records", on: store.erased).send(
+        let answer = try await FHIRCaller.with(role: "records", on: store.context).send(
           body == nil ? "GET" : "POST", path, body)
         if isWhole.value.add(1, ordering: .relaxed).oldValue == 0 {
           #expect([200, 410].contains(answer.status), "seed \(seed), \(path): \(answer.text)")

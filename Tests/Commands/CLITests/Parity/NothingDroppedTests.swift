@@ -95,7 +95,7 @@ private struct StatementRun {
   }
 
   private func caller(_ name: String) throws -> FHIRCaller {
-    try FHIRCaller.with(role: "records", named: name, on: shelf.store.erased)
+    try FHIRCaller.with(role: "records", named: name, on: shelf.store.context)
   }
 
   mutating func step() async throws {

@@ -42,7 +42,7 @@ struct OperationParityTests {
       // Each step has new clients and a later cluster time, so that the order of events never depends on the real clock.
       let now = WallTime(milliseconds: start.adding(seconds: Int64(number) * 600).milliseconds)
       for nation in swift.nations + fhir.nations + command.nations { nation.tellTime { now } }
-      let caller = try FHIRCaller.with(role: "records", on: Shift(fhir.nations).store.erased)
+      let caller = try FHIRCaller.with(role: "records", on: Shift(fhir.nations).store.context)
       let id = Identifier(high: seed + 1, low: UInt64(number))
       let context = "seed \(seed), step \(number), \(step.name)"
       let expected = await perform(step.work, id, on: swift)

@@ -66,13 +66,13 @@ private struct Families {
   mutating func step(_ step: Int) async throws {
     let (person, shift) = (below(6), surgery.shift)
     guard let record = records[person].randomElement(using: &random), below(2) == 0,
-      let active = try await surgery.store.active(record, timeout: .seconds(600))
+      let active = try await surgery.store.context.within(.seconds(600)).active(record)
     else { return try await importSome(step, person) }
     let nation = Nation.allCases[below(4)]
     switch below(3) {
     case 0:
       guard let other = records[person].randomElement(using: &random),
-        let survivor = try await surgery.store.active(other, timeout: .seconds(600)), survivor != active
+        let survivor = try await surgery.store.context.within(.seconds(600)).active(other), survivor != active
       else { return }
       try await shift.json("patient", "merge", active.text, survivor.text)
     case 1:
@@ -107,7 +107,9 @@ private struct Families {
       let people = families.records.indices.filter { !ids.isDisjoint(with: families.records[$0]) }
       #expect(people.count <= 1, "two people share a record")
       // A whole record also covers unmerged records that are certainly the person's, so ownership is counted without them.
-      for resource in try await surgery.store.mergedRecord(of: record.patient, timeout: .seconds(600)).resources {
+      for resource in try await surgery.store.context.allowingEachRead(.seconds(600)).mergedRecord(of: record.patient)
+        .resources
+      {
         owners[resource.id.text, default: []].insert(record.patient)
         #expect(ids.contains(resource.id))
       }

@@ -35,7 +35,8 @@ struct Surgery {
   /// Returns the patient's record, after checking that the index and a full scan give the same result.
   func record(_ patient: ResourceID) async throws -> PatientRecord {
     let indexed = try await store.record(of: patient, timeout: .seconds(600))
-    #expect(try await store.record(of: patient, scanning: Nation.allCases, timeout: .seconds(600)) == indexed)
+    #expect(
+      try await store.context.allowingEachRead(.seconds(600)).record(of: patient, scanning: Nation.allCases) == indexed)
     return indexed
   }
 

@@ -75,7 +75,7 @@ struct WholeAnswerTests {
     let record = try await shift.store.record(of: own.patient)
     #expect(Set(record.resources.map(\.id)) == calls.union([own.patient, certain.patient]))
     #expect(record.doubtful == ["Patient/\(twin.patient)"])
-    let caller = try FHIRCaller.with(role: "records", on: shift.store.erased)
+    let caller = try FHIRCaller.with(role: "records", on: shift.store.context)
     for query in ["Encounter?patient=\(own.patient)", "Patient/\(own.patient)/$everything"] {
       #expect(
         Set(try await caller.find(query).filter { $0.hasPrefix("Encounter/") }) == Set(calls.map { "Encounter/\($0)" }))

@@ -24,7 +24,7 @@ struct AccessJournalTests {
     -> AccessLog<MemoryKeyspace>
   {
     let journal = AccessJournal(in: path ?? directory.path, keys: .development, boot: boot)
-    return AccessLog(ward.store, journal: journal, waitingMax: waitingMax)
+    return AccessLog(ward.store.context, journal: journal, waitingMax: waitingMax)
   }
 
   private func read(_ purpose: String) -> Access {

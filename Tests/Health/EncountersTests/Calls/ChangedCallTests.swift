@@ -28,7 +28,7 @@ final class ChangedCallTests {
       ward.keyspace(nation).tellTime { time }
       let origin: Origin = Origin(
         keyspace: "", revision: .zero, node: "", nation: "", cluster: .zero, term: 1, clusterTime: time)
-      ward.store.times.learn(origin, of: nation)
+      ward.store.context.times.learn(origin, of: nation)
     }
     return now
   }
@@ -64,7 +64,7 @@ final class ChangedCallTests {
     let pass: AuthenticatedCaller = AuthenticatedCaller(
       caller: Caller(try #require(Principal("a/service/ward"))), rules: AccessRules(grants: ["a/service/ward": [role]]))
     let call: RequestContext = RequestContext(
-      request: request, pass: pass, base: "", cluster: ward.store.erased, timeout: TestArchive.patience)
+      request: request, pass: pass, base: "", cluster: ward.store.context, timeout: TestArchive.patience)
     let response: HTTPResponse
     do { response = try await call.answer((request.pathSegments ?? []).filter { !$0.isEmpty }) } catch {
       response = Problem(error).response

@@ -12,7 +12,7 @@ struct OpenCallListTests {
     let ward = Ward()
     var list = OpenCallList()
     func states() async throws -> [OpenCallList.State] {
-      try await list.refresh(of: Ward.service111, besides: [], in: ward.store, timeout: .seconds(600))
+      try await list.refresh(of: Ward.service111, besides: [], in: ward.store.context.within(.seconds(600)))
       return list.rows.map(\.state)
     }
     try await ward.openCall()

@@ -47,7 +47,7 @@ struct CheckProgressTests {
       }
     }
     let before = ward.keyspaces.reduce(0) { $0 + $1.callCount }
-    var run = CheckRun(ward.store, from: CheckMark(), settler: nil, timeout: .seconds(600), small)
+    var run = CheckRun(ward.store.context, from: CheckMark(), settler: nil, timeout: .seconds(600), small)
     let report = try await run.finish { _ in }
     #expect(report.faults == [])
     let requests = ward.keyspaces.reduce(0) { $0 + $1.callCount } - before
@@ -67,13 +67,14 @@ struct CheckProgressTests {
   func brokenOff() async throws {
     let ward = try await Self.ward(4, isDamaged: true)
     var marks: [[UInt8]] = []
-    var run = CheckRun(ward.store, from: CheckMark(), settler: nil, timeout: .seconds(600), Self.small)
+    var run = CheckRun(ward.store.context, from: CheckMark(), settler: nil, timeout: .seconds(600), Self.small)
     let whole = try await run.finish { marks.append($0.mark.bytes) }
     #expect(whole.faultCount > 5)
     #expect(marks.count > 10)
     #expect(try await ward.store.check() == whole)
     for (place, mark) in marks.enumerated() where place % 3 == 0 {
-      var rest = CheckRun(ward.store, from: try CheckMark(mark), settler: nil, timeout: .seconds(600), Self.small)
+      var rest = CheckRun(
+        ward.store.context, from: try CheckMark(mark), settler: nil, timeout: .seconds(600), Self.small)
       #expect(try await rest.finish { _ in } == whole)
     }
   }
@@ -84,7 +85,7 @@ struct CheckProgressTests {
     var mark = CheckMark()
     _ = try await ward.store.check(from: mark) { mark = $0.mark }
     for (other, word) in [(Ward(), "restored to an earlier state"), (ward, "another cluster")] {
-      if other.store.stores[0] === ward.store.stores[0] { mark.cluster = Identifier(high: 1, low: 1) }
+      if other.keyspace(.england) === ward.keyspace(.england) { mark.cluster = Identifier(high: 1, low: 1) }
       let start = mark
       let error = try await #require(throws: EncounterError.self) { try await other.store.check(from: start) }
       #expect(error.message.contains(word))
@@ -115,7 +116,7 @@ struct CheckProgressTests {
         return .normal
       }
     }
-    var run = CheckRun(ward.store, from: CheckMark(), settler: nil, timeout: .seconds(600), Self.small)
+    var run = CheckRun(ward.store.context, from: CheckMark(), settler: nil, timeout: .seconds(600), Self.small)
     #expect(try await run.finish { _ in }.faults == [])
     #expect(number.load(ordering: .relaxed) > 50)
   }
@@ -128,7 +129,8 @@ struct CheckProgressTests {
     }
     var marks: [[UInt8]] = []
     var run = CheckRun(
-      ward.store, from: CheckMark(), settler: nil, timeout: .seconds(600), CheckLimits(page: 1, lacking: 40, kept: 100))
+      ward.store.context, from: CheckMark(), settler: nil, timeout: .seconds(600),
+      CheckLimits(page: 1, lacking: 40, kept: 100))
     #expect(try await run.finish { marks.append($0.mark.bytes) }.faults == [])
     #expect(!marks.contains { String(decoding: $0, as: UTF8.self).contains("9434765919") })
   }

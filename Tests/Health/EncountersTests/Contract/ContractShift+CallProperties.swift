@@ -13,7 +13,7 @@ extension ContractShift {
       let crewed = try await desk.busyUnits(of: service, timeout: Self.patience)
       let shown = Set(queued.compactMap(\.encounter?.text) + crewed.compactMap(\.encounter?.text))
       var list = lists[service] ?? OpenCallList()
-      try await list.refresh(of: service, besides: shown, in: desk, timeout: Self.patience)
+      try await list.refresh(of: service, besides: shown, in: desk.context.within(Self.patience))
       lists[service] = list
 
       let jobs = record.jobs.filter { $0.isOpen && $0.service == service }
@@ -104,8 +104,9 @@ extension ContractShift {
       if record.jobs.contains(where: { $0.id.text == id && $0.isOpen && $0.service != call.service }) { continue }
       let located = try await store.locate(type, ResourceID(id)!, timeout: Self.patience)
       // The contract has a link name what the role may not read, because that may not have followed.
-      guard let current = try? await desks[role].current(type, located, timeout: Self.patience) else { continue }
-      let versions = try await store.versions(Array(1...current.name.version), upTo: current, timeout: Self.patience)
+      guard let current = try? await desks[role].context.within(Self.patience).current(type, located) else { continue }
+      let versions = try await store.context.within(Self.patience).versions(
+        Array(1...current.name.version), upTo: current)
       let isOfAnother = versions.contains { PatientReference(in: $0.json)?.record != record.people[call.person].record }
       try require(.place, isOfAnother, "'not-moved' names \(name), which is where it belongs")
     }

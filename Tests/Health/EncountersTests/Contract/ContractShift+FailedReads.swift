@@ -72,7 +72,7 @@ extension ContractShift {
         }
       ),
       ("the record", { answer(try await $0.record(of: person.record, timeout: patience)) }),
-      ("the medicines", { answer(try await $0.medicines(of: person.record, timeout: patience)) }),
+      ("the medicines", { answer(try await $0.context.allowingEachRead(patience).medicines(of: person.record)) }),
       (
         "the whole call",
         { Answer(content: try await $0.everything(of: call.id, timeout: patience).map { $0.json.text() }) }
@@ -80,7 +80,7 @@ extension ContractShift {
       (
         "the call's overview",
         {
-          let overview = await $0.overview(of: call.id, task: nil, timeout: patience)
+          let overview = await $0.context.within(patience).overview(of: call.id, task: nil)
           let remarks =
             overview.unreadTypes + overview.silent.map(\.description) + (overview.warnings == nil ? ["?"] : [])
           return Answer(content: overview.parts.map { $0.json.text() }, remarks: Set(remarks))
@@ -101,7 +101,7 @@ extension ContractShift {
         "the open calls",
         {
           var list = OpenCallList()
-          try await list.refresh(of: call.service, besides: [], in: $0, timeout: patience)
+          try await list.refresh(of: call.service, besides: [], in: $0.context.within(patience))
           let remarks = list.silent.map(\.description) + list.rows.filter { $0.state == .unread }.map { "\($0.call)" }
           return Answer(content: list.rows.map { "\($0)" }, remarks: Set(remarks))
         }

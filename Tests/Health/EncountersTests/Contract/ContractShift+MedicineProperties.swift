@@ -75,7 +75,7 @@ extension ContractShift {
     try check(shown, is: person.medicines + supplies + open, hasGap: hasGap, "the summary's medicines", as: role)
 
     guard role != .callHandling else { return }
-    let list = try await desks[role].medicines(of: person.record, timeout: Self.patience)
+    let list = try await desks[role].context.allowingEachRead(Self.patience).medicines(of: person.record)
     let listed = Set(list.resources.filter { !$0.json.isEnteredInError }.map(\.reference))
     let all = person.medicines + supplies + items.map { "MedicationRequest/\($0.id)" }
     try check(listed, is: all, hasGap: list.warnings.contains { $0.code == .unchecked }, "the patient's list", as: role)

@@ -166,8 +166,8 @@ struct LinkTests {
     let right = try await ward.register(.wales, "9990000026")
     let linked = try await ward.perform(LinkPatient(right, to: call, reason: "named"), role: "call-handling")
     #expect(linked.named(by: .tellCrew) == ["Task/\(task)"])
-    let stored = try await ward.store.current([(dispense.type, dispense.id)], timeout: .seconds(600))
-    let shown = await ward.store.correctingOrders(in: stored, timeout: .seconds(600)).versions
+    let stored = try await ward.store.context.within(.seconds(600)).current([(dispense.type, dispense.id)])
+    let shown = await ward.store.context.within(.seconds(600)).correctingOrders(in: stored).versions
     #expect([stored, shown].map { PatientReference(in: $0[0].json)?.record == right } == [false, true])
   }
 }

@@ -233,6 +233,7 @@ struct WholeCallTests {
     #expect(
       try await ward.refusal(of: RejectTask(task, reason: "diverted", unit: unit("A2"))).code == .invalidTransition)
     #expect(try await ward.store.busyUnits(of: Ward.ambulance).map(\.since) == [Ward.morning.minutes(9), Ward.morning])
-    #expect(try await ward.store.openTask(called: task.radioReference.lowercased(), timeout: .seconds(600)) == task)
+    #expect(
+      try await ward.store.context.within(.seconds(600)).openTask(called: task.radioReference.lowercased()) == task)
   }
 }

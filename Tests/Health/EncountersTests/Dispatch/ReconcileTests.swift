@@ -36,7 +36,7 @@ struct ReconcileTests {
   }
 
   private func reconcile(with store: EncounterStore<some KeyValueStore>) async -> Int {
-    var reconciler = TaskReconciler(store, in: .wales, as: Ward.agent)
+    var reconciler = TaskReconciler(store.context, in: .wales, as: Ward.agent)
     return await reconciler.run(timeout: .seconds(600)).repaired
   }
 
@@ -55,7 +55,8 @@ struct ReconcileTests {
     #expect(try await notes(rule: 19) > 0)
     #expect(await reconcile(with: ward.store) == 1)
     #expect(try await ward.task(task).priorityCode == "C1")
-    #expect(try await ward.store.records(thatWrote: "Task", task, Deadline(.seconds(600))).last?.correlation == source)
+    #expect(
+      try await ward.store.context.within(.seconds(600)).records(thatWrote: "Task", task).last?.correlation == source)
     try await ward.run(DowngradePriority(of: task, to: priority(.wales, "green"), reason: "reviewed"))
     let rows = ward.keyspaces.map(\.rows)
     #expect(await reconcile(with: ward.store) == 0 && ward.keyspaces.map(\.rows) == rows)
@@ -196,7 +197,9 @@ struct ReconcileTests {
       try await $0.perform(MarkEnteredInError(call, reason: "wrong"), as: ward.request())
     }
     #expect(try await ward.refusal(of: ClaimMessage(message, holder: "sender")).rule == 17)
-    for _ in 1...2 { _ = try await ward.desk(role: "call-handling").withdrawParts(of: call, as: ward.request()) }
+    for _ in 1...2 {
+      _ = try await ward.desk(role: "call-handling").context.withdrawParts(of: call, as: ward.request())
+    }
     let waiting = try await ward.store.outbox(.prescriptions, of: .england, before: Ward.now)
     try #require(waiting.count == 1)
     let cancellation = try await ward.body(ward.run(ClaimMessage(waiting[0].message, holder: "sender")).item)

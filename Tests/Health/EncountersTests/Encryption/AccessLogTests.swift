@@ -146,7 +146,8 @@ struct AccessLogTests {
     func search(from: Instant) async throws -> (found: Int, rounds: Int) {
       var query = AccessQuery(patient: ResourceID(Access.everybody))
       query.from = from
-      let page = try await ward.store.accesses(matching: query, after: nil, limit: 9_999, timeout: patience)
+      let page = try await ward.store.context.allowingEachRead(patience).accesses(
+        matching: query, after: nil, limit: 9_999)
       return (page.accesses.count, rounds.exchange(0, ordering: .relaxed))
     }
     let recent = try await search(from: later.adding(seconds: -600))
@@ -173,7 +174,7 @@ struct AccessLogTests {
       query.kinds = [.read]
       var (purposes, next): ([Int], String?) = ([], nil)
       repeat {
-        let page = try await desk.accesses(matching: query, after: next, limit: 170, timeout: patience)
+        let page = try await desk.context.allowingEachRead(patience).accesses(matching: query, after: next, limit: 170)
         #expect(page.accesses.count <= 170)
         purposes += page.accesses.compactMap { Int($0.purpose ?? "") }
         next = page.next
@@ -181,7 +182,7 @@ struct AccessLogTests {
       #expect(purposes.sorted() == Array(stride(from: 0, to: 1_200, by: 2)), "\(reader)")
     }
     try await expectAll(by: "B")
-    _ = try await ward.desk(try .numbered(1, 2)).encrypt(timeout: patience)
+    _ = try await ward.desk(try .numbered(1, 2)).context.allowingEachRead(patience).encrypt()
     desk = ward.desk(try .numbered(2))
     try await expectAll(by: "b/token/web")
     let england = ward.keyspace(.england)

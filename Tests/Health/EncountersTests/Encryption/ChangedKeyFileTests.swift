@@ -24,12 +24,12 @@ struct ChangedKeyFileTests {
     for (both, last) in [(try IndexKeys.numbered(1, clear: true), 1), (try .numbered(1, 2), 2)] as [(IndexKeys, UInt8)]
     {
       let before = keyIDs
-      try desk.addKeys(of: both)
+      try desk.context.addKeys(of: both)
       try await ward.incident(at: desk)
       #expect(keyIDs == before)
-      _ = try await ward.desk(both).encrypt(timeout: timeout)
+      _ = try await ward.desk(both).context.allowingEachRead(timeout).encrypt()
       try await ward.incident(at: desk)
-      try desk.addKeys(of: try .numbered(last))
+      try desk.context.addKeys(of: try .numbered(last))
       try await held.put(Keys.knownQueue("RX7"), [])
       try await ward.incident(at: desk)
       #expect(keyIDs == [try #require(both.data.newestKeyID)])
@@ -41,8 +41,8 @@ struct ChangedKeyFileTests {
   func removedKey() async throws {
     let desk = ward.desk(try .numbered(1))
     try await ward.incident(at: desk)
-    #expect(try desk.addKeys(of: try .numbered(1, 2)))
-    #expect(try !desk.addKeys(of: try .numbered(2)))
+    #expect(try desk.context.addKeys(of: try .numbered(1, 2)))
+    #expect(try !desk.context.addKeys(of: try .numbered(2)))
     #expect(try await desk.dispatchQueue(of: Ward.ambulance).count == 1)
   }
 
@@ -50,9 +50,9 @@ struct ChangedKeyFileTests {
   func misfits() async throws {
     let desk = ward.desk(try .numbered(1))
     try await ward.incident(at: desk)
-    let others = IndexKeys(nations: [[1], [2], [3], [4]], demographics: [5], data: desk.secrets.data)
+    let others = IndexKeys(nations: [[1], [2], [3], [4]], demographics: [5], data: desk.context.secrets.data)
     for (keys, reason) in [(try IndexKeys.numbered(2), "lacks the data key"), (others, "has different index keys")] {
-      let error = #expect(throws: KeyFileError.self) { try desk.addKeys(of: keys) }
+      let error = #expect(throws: KeyFileError.self) { try desk.context.addKeys(of: keys) }
       #expect(error?.description.hasPrefix(reason) == true)
       try await ward.incident(at: desk)
     }

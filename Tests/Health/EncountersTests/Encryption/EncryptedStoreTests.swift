@@ -54,7 +54,7 @@ struct EncryptedStoreTests {
     let before = sent.withLock { $0.count }
     try await desk.perform(ClaimTask(task, holder: "desk 1"), as: ward.request())
     #expect(sent.withLock { $0.count } == before + 1, "remembered rows still save the second try")
-    #expect(keyIDs == [try #require(desk.secrets.data.newestKeyID)])
+    #expect(keyIDs == [try #require(desk.context.secrets.data.newestKeyID)])
     let stored = Set(
       sent.withLock { $0 }.flatMap(\.success).compactMap {
         if case .put(_, let value, _) = $0 { value.digest } else { nil }
@@ -92,23 +92,24 @@ struct EncryptedStoreTests {
     let forged: Value? = [
       try row("r/Patient/\(second.opened.patient)").value, plain,
       RowCipher(try .numbered(2), of: .england).stored(plain.bytes, at: key, like: nil),
-      RowCipher(desk.secrets, of: .wales).stored(plain.bytes, at: key, like: nil),
+      RowCipher(desk.context.secrets, of: .wales).stored(plain.bytes, at: key, like: nil),
     ][kind]
     for place in [key, try row("q/disp/").key] { put(forged, at: place) }
     let pointer = Keys.ofEncounter(first.opened.encounter.id, R4.Task.type, second.task)
     put(forged, at: pointer)
 
-    let log = CorruptRowLog()
-    let fresh = ward.desk(desk.secrets).reportingDamage { log.note($0) }
+    let log = GapLog()
+    let fresh = ward.desk(desk.context.secrets).reportingDamage { log.note($0) }
     let node = try await england.get(key).node
     let error = await #expect(throws: EncounterError.self) {
       try await fresh.read(R4.Patient.self, first.opened.patient)
     }
     #expect(error?.code == .damaged && error?.message.contains("node \(node)") == true)
     #expect(try await Set(fresh.dispatchQueue(of: Ward.ambulance).map(\.task)) == [first.task, second.task])
-    let tasks = try await fresh.parts(R4.Task.type, of: first.opened.encounter.id, limit: 10, timeout: .seconds(60))
+    let tasks = try await fresh.context.within(.seconds(60)).parts(
+      R4.Task.type, of: first.opened.encounter.id, limit: 10)
     #expect(tasks.names.map(\.id) == [first.task])
-    #expect(log.rows.count == 3 && log.rows.allSatisfy { $0.node == node })
+    #expect(log.damaged.count == 3 && log.damaged.allSatisfy { $0.node == node })
     #expect(try await fresh.check().faults.count { $0.message.hasPrefix("the row") } == 3)
     _ = try await fresh.rebuildIndexes()
     #expect(
@@ -134,7 +135,7 @@ struct EncryptedStoreTests {
     }
     let desk = ward.desk(try .numbered(1))
     try await ward.incident(at: desk)
-    let lying = desk.over { Swapping(store: $1) }.store(of: .england)
+    let lying = StoreContext(secrets: desk.context.secrets) { Swapping(store: ward.keyspace($0)) }.store(of: .england)
     #expect(
       await #expect(throws: QuartetError.self) { try await lying.get("r/Patient/other") }?.code == .malformedAnswer)
     #expect(
@@ -149,7 +150,7 @@ struct EncryptedStoreTests {
     #expect(keyIDs == [0])
     for keys in [try IndexKeys.numbered(1, clear: true), try .numbered(1, 2)] {
       // This client has cached the old key fingerprint, and will later send a put without any condition of its own.
-      let late = ward.desk(desk.secrets).store(of: .england)
+      let late = ward.desk(desk.context.secrets).store(of: .england)
       _ = try await late.get(Keys.indexKeys)
       let batches = Atomic(0)
       england.intercept { call in
@@ -162,9 +163,12 @@ struct EncryptedStoreTests {
         }
         return number == 1 ? .answerLost : .normal
       }
-      await #expect(throws: EncounterError.self) { try await ward.desk(keys).encrypt(timeout: .seconds(60)) }
+      await #expect(throws: EncounterError.self) {
+        try await ward.desk(keys).context.allowingEachRead(.seconds(60)).encrypt()
+      }
       try await ward.incident(at: desk)
-      #expect(try await ward.desk(keys).encrypt(timeout: .seconds(60)).allSatisfy { $0.badRowCount == 0 })
+      #expect(
+        try await ward.desk(keys).context.allowingEachRead(.seconds(60)).encrypt().allSatisfy { $0.badRowCount == 0 })
       try await late.put(Keys.knownQueue("RX7"), [])
       #expect(keyIDs == [try #require(keys.data.newestKeyID)])
     }
@@ -183,7 +187,7 @@ struct EncryptedStoreTests {
     }
     try await ward.run(BookAppointment(slots[0], for: encounter))
     for keys in [try IndexKeys.numbered(1, clear: true), try .numbered(1, 2)] {
-      _ = try await ward.desk(keys).encrypt(timeout: .seconds(60))
+      _ = try await ward.desk(keys).context.allowingEachRead(.seconds(60)).encrypt()
       #expect(try await ward.desk(keys).check().faults == [])
     }
   }
@@ -195,7 +199,7 @@ struct EncryptedStoreTests {
     let newer = try IndexKeys.numbered(2)
     let queued = try row("q/disp/").key
     for key in [Keys.indexKeys, queued] {
-      let plain = try RowCipher(desk.secrets, of: .england).open(
+      let plain = try RowCipher(desk.context.secrets, of: .england).open(
         #require(england.rows.first { $0.key == key }?.value), at: key)
       put(RowCipher(newer, of: .england).stored(plain.bytes, at: key, like: nil), at: key)
     }
@@ -209,9 +213,9 @@ struct EncryptedStoreTests {
   @Test("A false seal in clear is replaced by an encrypted one")
   func falseSeal() async throws {
     let keys = try IndexKeys.numbered(1, clear: true)
-    _ = try await ward.desk(keys).encrypt(timeout: .seconds(60))
+    _ = try await ward.desk(keys).context.allowingEachRead(.seconds(60)).encrypt()
     put("junk", at: Keys.indexKeys)
-    #expect(try await ward.desk(keys).replaceSeal(of: .england, isForced: false, timeout: .seconds(60)))
+    #expect(try await ward.desk(keys).context.within(.seconds(60)).replaceSeal(of: .england, isForced: false))
     #expect(keyIDs == [try #require(keys.data.newestKeyID)])
   }
 
@@ -219,7 +223,7 @@ struct EncryptedStoreTests {
   func badRowInRotation() async throws {
     try await ward.incident(at: ward.desk(.numbered(1)))
     put("a ransom note", at: "r/Patient/forged")
-    let done = try await ward.desk(.numbered(1, 2)).encrypt(timeout: .seconds(60))
+    let done = try await ward.desk(.numbered(1, 2)).context.allowingEachRead(.seconds(60)).encrypt()
     #expect(done.flatMap(\.badRows).map(\.key) == ["r/Patient/forged"])
     #expect(try row("r/Patient/forged").value == "a ransom note")
   }

@@ -58,7 +58,7 @@ struct WrongKeyTests {
 
   init() async throws {
     own = Self.keys(index: 1, data: try DataKeys([secret(9)]))
-    _ = try await ward.desk(own).sealIndexKeys(timeout: .seconds(600))
+    _ = try await ward.desk(own).context.allowingEachRead(.seconds(600)).sealIndexKeys()
   }
 
   private static func keys(index: UInt8, data: DataKeys) -> IndexKeys {
@@ -101,9 +101,9 @@ struct WrongKeyTests {
   func sealedLater() async throws {
     let empty = Ward()
     let early = empty.desk(.development)
-    try await early.requireOwnKeys(timeout: .seconds(600))
+    try await early.context.within(.seconds(600)).requireOwnKeys()
     _ = try await early.clusterTime(of: .england)
-    _ = try await empty.desk(own).sealIndexKeys(timeout: .seconds(600))
+    _ = try await empty.desk(own).context.allowingEachRead(.seconds(600)).sealIndexKeys()
     let traffic = Traffic(empty.keyspace(.england))
     await #expect(throws: EncounterError.self) {
       try await early.perform(RegisterPatient(at: .england, patient), as: empty.request())

@@ -71,7 +71,7 @@ struct AbsenceTests {
   @Test("The list of open calls names the nations of which it has only the last known state")
   func openCalls() async throws {
     var list = OpenCallList()
-    try await list.refresh(of: belfast, besides: [], in: desk(), timeout: .seconds(600))
+    try await list.refresh(of: belfast, besides: [], in: desk().context.within(.seconds(600)))
     #expect(list.silent == abroad)
   }
 
@@ -113,7 +113,7 @@ struct AbsenceTests {
   @Test("A caller with a long time-out gets a visitor's last known record too")
   func patientCaller() async throws {
     let patient = try await ward.register(.wales, "9434765919")
-    #expect(try await desk().active(patient, timeout: .seconds(600)) == patient)
+    #expect(try await desk().context.within(.seconds(600)).active(patient) == patient)
   }
 
   private func askingWales() async throws -> RequestAmbulance {
@@ -247,10 +247,10 @@ struct AbsenceTests {
     let first = request()
     try await ward.store.perform(RegisterPatient(at: .wales, R4.Patient(unknown: nil)), as: first)
     let refusal = await #expect(throws: EncounterError.self) {
-      try await desk().home(ofRequest: first.id, timeout: .seconds(10))
+      try await desk().context.within(.seconds(10)).home(ofRequest: first.id)
     }
     #expect(refusal?.code == .unavailable && refusal?.outcome == .unknown)
-    #expect(try await desk().home(ofRequest: .random(), timeout: .seconds(10)) == nil)
+    #expect(try await desk().context.within(.seconds(10)).home(ofRequest: .random()) == nil)
   }
 
   @Test("The last copy shows a restriction, but cannot show that there is none", arguments: [true, false])
@@ -260,7 +260,7 @@ struct AbsenceTests {
     if isRestricted { patient.json.setMember("meta", to: ["security": [label]]) }
     let id = try await ward.store.perform(RegisterPatient(at: .wales, patient), as: request()).result.id
     let subject = Access.Subject.patient(id, near: .wales)
-    let found = await ward.desk(withoutMajority: .wales).restrictions(of: [subject], timeout: .seconds(10))
+    let found = await ward.desk(withoutMajority: .wales).context.within(.seconds(10)).restrictions(of: [subject])
     #expect(found[subject] == (isRestricted ? .restricted(by: [id]) : .unchecked))
   }
 
@@ -272,7 +272,7 @@ struct AbsenceTests {
     let welsh = try await ward.store.perform(RegisterPatient(at: .wales, first), as: request()).result.id
     let english = try await ward.store.perform(RegisterPatient(at: .england, second), as: request()).result.id
     let found = await ward.desk(withoutMajority: .wales)
-      .restrictions(of: [.patient(english, near: .england)], timeout: .seconds(10))
+      .context.within(.seconds(10)).restrictions(of: [.patient(english, near: .england)])
     #expect(Array(found.values) == [isRestricted ? .restricted(by: [welsh]) : .unrestricted])
   }
 

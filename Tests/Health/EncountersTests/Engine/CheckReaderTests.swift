@@ -13,7 +13,7 @@ struct CheckReaderTests {
   private let ward = Ward()
   private let check = Check(subject: "kites", advice: "look up")
 
-  private func warnings(of reader: CheckReader<some KeyValueStore>, after own: [EncounterWarning] = []) -> [String] {
+  private func warnings(of reader: CheckReader, after own: [EncounterWarning] = []) -> [String] {
     var all = own
     all.append(gaps: reader.gaps)
     return all.map { "\($0.code): \($0.message)" }
@@ -22,9 +22,9 @@ struct CheckReaderTests {
   @Test("A failure that the step swallows makes the result stale, and is named once")
   func swallowed() async throws {
     ward.keyspace(.wales).intercept { _ in .refused }
-    let reader = CheckReader(ward.store, home: .england, Deadline(.seconds(600)))
+    let reader = CheckReader(ward.store.context, home: .england, Deadline(.seconds(600)))
     for _ in 1...2 {
-      let result = await reader.read(check) { store, _ in try? await store.store(of: .wales).get(Key("a")).value }
+      let result = await reader.read(check) { store in try? await store.store(of: .wales).get(Key("a")).value }
       guard case .stale = result else { throw Unexpected("\(result)") }
     }
     #expect(
@@ -37,29 +37,29 @@ struct CheckReaderTests {
   func causes() async throws {
     let call = try await ward.openCall().encounter.id
     ward.keyspace(.england).damage([.put(key: Keys.body("Encounter", call), value: Value([0]), wantsPrevious: false)])
-    let reader = CheckReader(ward.store, home: .england, Deadline(.seconds(600)))
-    _ = await reader.read(check) { try await $0.bodies("Encounter", [call], near: .england, $1) }
+    let reader = CheckReader(ward.store.context, home: .england, Deadline(.seconds(600)))
+    _ = await reader.read(check) { try await $0.bodies("Encounter", [call], near: .england) }
     #expect(warnings(of: reader).count { $0.contains("a row is corrupt") } == 1)
 
-    let booking = CheckReader(ShiftDesks(ward)[.booking], home: .england, Deadline(.seconds(600)))
-    _ = await booking.read(check) { try await $0.bodies("MedicationRequest", [call], near: .england, $1) }
+    let booking = CheckReader(ShiftDesks(ward)[.booking].context, home: .england, Deadline(.seconds(600)))
+    _ = await booking.read(check) { try await $0.bodies("MedicationRequest", [call], near: .england) }
     #expect(warnings(of: booking).count { $0.contains("you lack permission") } == 1)
   }
 
   @Test("A step's own warning replaces 'unchecked' only if the step gives it")
   func ownWarning() async throws {
     ward.keyspace(.england).intercept { _ in .refused }
-    let reader = CheckReader(ward.store, home: .england, Deadline(.seconds(600)))
+    let reader = CheckReader(ward.store.context, home: .england, Deadline(.seconds(600)))
     let explained = Check(subject: "kites", advice: "look up", ownCodes: [.notMoved])
-    _ = await reader.read(explained) { store, _ in try await store.store(of: .england).get(Key("a")).value }
+    _ = await reader.read(explained) { store in try await store.store(of: .england).get(Key("a")).value }
     #expect(warnings(of: reader, after: [EncounterWarning(.notMoved, "own")]) == ["not-moved: own"])
     #expect(warnings(of: reader).count == 1)
   }
 
   @Test("A check cannot write")
   func readOnly() async throws {
-    let reader = CheckReader(ward.store, home: .england, Deadline(.seconds(600)))
-    _ = await reader.read(check) { store, _ in _ = try await store.store(of: .england).put(Key("a"), [1]) }
+    let reader = CheckReader(ward.store.context, home: .england, Deadline(.seconds(600)))
+    _ = await reader.read(check) { store in _ = try await store.store(of: .england).put(Key("a"), [1]) }
     #expect(ward.keyspace(.england).rows.isEmpty)
   }
 

@@ -112,13 +112,13 @@ struct ClusterTimeTests {
     let desk = EncounterStore { ward.keyspace($0) }
     let fast = clock.now.hours(1)
     ward.keyspace(.england).intercept { _ in .refused }
-    #expect(await desk.now(orElse: fast, of: .england, within: Deadline(.seconds(5))) == nil)
+    #expect(await desk.context.within(.seconds(5)).now(orElse: fast, of: .england) == nil)
     ward.keyspace(.england).intercept(nil)
-    let told = try #require(await desk.now(orElse: fast, of: .england, within: Deadline(.seconds(5))))
+    let told = try #require(await desk.context.within(.seconds(5)).now(orElse: fast, of: .england))
     #expect(told < fast)
     // Nodes of an earlier release report no cluster time, so the client falls back to its own clock.
     ward.keyspace(.wales).tellTime(nil)
-    #expect(await desk.now(orElse: fast, of: .wales, within: Deadline(.seconds(5))) == fast)
+    #expect(await desk.context.within(.seconds(5)).now(orElse: fast, of: .wales) == fast)
   }
 
   @Test(

@@ -54,7 +54,7 @@ struct WaitTests {
       "subject": try #require(try await ward.encounter(call).json["subject"])
     ])
     #expect(try await asked(RecordTriage(call, answers), at: desk()) == "rw")
-    _ = try await ward.store.sealIndexKeys(timeout: .seconds(600))
+    _ = try await ward.store.context.allowingEachRead(.seconds(600)).sealIndexKeys()
     _ = try await ward.store.findPatients(number("9434765870"))
     let patient = R4.Patient(number("9434765919"), isVerified: true)
     let opening = OpenEncounter(at: Ward.service111, for: .new(patient), R4.Encounter(.virtual))

@@ -38,7 +38,7 @@ extension NightShift {
   private func reconcile(_ copy: Ward, after name: String, _ writes: Int) async throws {
     let server = EncounterStore(clock: { [later] in later }, keyspace: copy.keyspace)
     for nation in ShiftDesks.nations {
-      var reconciler = TaskReconciler(server, in: nation, as: Ward.agent)
+      var reconciler = TaskReconciler(server.context, in: nation, as: Ward.agent)
       let failures = await reconciler.run(timeout: Self.patience).failures
       try require(failures.isEmpty, "reconciling after \(name) failed: \(failures)")
     }

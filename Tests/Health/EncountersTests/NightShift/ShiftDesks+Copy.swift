@@ -14,7 +14,8 @@ extension ShiftDesks {
 
     let fresh = ShiftDesks()
     var importer = Importer(
-      encounters: fresh.ward.store, system: MemoryKeyspace("system"), options: ImportOptions(), agent: Ward.agent,
+      encounters: fresh.ward.store.context, system: MemoryKeyspace("system"), options: ImportOptions(),
+      agent: Ward.agent,
       clock: { Ward.now })
     try await importer.run([ExportFile(bytes)])
     guard importer.report.isAllIn else {

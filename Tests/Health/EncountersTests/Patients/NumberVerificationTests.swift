@@ -107,7 +107,7 @@ struct NumberVerificationTests {
   /// Creates a record as an older client would, which indexed this verified number as unverified and did not claim it.
   private func madeByOlderClient(_ ward: Ward, at nation: Nation) async throws -> ResourceID {
     let id = try await ward.run(RegisterPatient(at: nation, Self.patient(Self.wales, "nn"))).id
-    let code = ward.store.secrets.code(of: Self.nhs)
+    let code = ward.store.context.secrets.code(of: Self.nhs)
     ward.keyspace(.england).damage([.delete(KeyRange(only: Keys.claim(ofNumber: code)), wantsPrevious: false)])
     ward.keyspace(nation).damage([
       .put(

@@ -167,7 +167,7 @@ struct ListingTests {
     let id = try #require(ResourceID("a", at: .england))
     let sent = task("a")
     let before = ward.keyspace(.england).rows
-    let index = IndexEntries(home: .england, secrets: ward.store.secrets)
+    let index = IndexEntries(home: .england, secrets: ward.store.context.secrets)
     // Recreate what an older release would have stored: the task exactly as sent, without any queue rows.
     delete(before.map(\.key).filter { $0.bytes.starts(with: Array("q/".utf8)) })
     ward.keyspace(.england).damage([

@@ -43,7 +43,7 @@ struct ArchiveTests {
     #expect(try await archive.run().examined == 0)
 
     archive.secrets = try .numbered(1, clear: true)
-    _ = try await ward.desk(archive.secrets).encrypt(timeout: TestArchive.patience) { _ in }
+    _ = try await ward.desk(archive.secrets).context.allowingEachRead(TestArchive.patience).encrypt() { _ in }
     #expect(try await archive.cluster.recall(patient: patient, from: archive.storage()).calls.map(\.id) == [call])
     #expect(try await archive.snapshot().symmetricDifference(before) == [])
     #expect(try await ward.desk(archive.secrets).accesses(to: patient) == accesses)
@@ -54,8 +54,10 @@ struct ArchiveTests {
   @Test("A search of the whole access log lists a recalled entry once")
   func recalledEntries() async throws {
     func log() async throws -> [String] {
-      try await ward.store.accesses(matching: AccessQuery(), after: nil, limit: 999, timeout: TestArchive.patience)
-        .accesses.map(\.request.hex).sorted()
+      try await ward.store.context.allowingEachRead(TestArchive.patience).accesses(
+        matching: AccessQuery(), after: nil, limit: 999
+      )
+      .accesses.map(\.request.hex).sorted()
     }
     let call = try await ward.fullCall(of: patient)
     let before = try await log()
@@ -142,9 +144,9 @@ struct ArchiveTests {
     let answers = [
       try await store.record(of: patient).warnings,
       try await store.record(of: patient, only: "MedicationRequest").warnings,
-      try await store.parts("Task", of: call, limit: 9, timeout: TestArchive.patience).warnings,
-      try await store.accesses(
-        matching: AccessQuery(patient: patient), after: nil, limit: 9, timeout: TestArchive.patience
+      try await store.context.within(TestArchive.patience).parts("Task", of: call, limit: 9).warnings,
+      try await store.context.allowingEachRead(TestArchive.patience).accesses(
+        matching: AccessQuery(patient: patient), after: nil, limit: 9
       ).warnings,
     ]
     for warnings in answers { #expect(warnings == EncounterWarning.archived([call])) }

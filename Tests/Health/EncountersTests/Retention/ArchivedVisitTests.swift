@@ -96,7 +96,7 @@ struct ArchivedVisitTests {
       rules: AccessRules(grants: ["a/service/ward": ["records"]]))
     let store: EncounterStore<MemoryKeyspace> = EncounterStore { ward.keyspace($0) }
     let call: RequestContext = RequestContext(
-      request: request, pass: pass, base: "", cluster: store.erased, timeout: TestArchive.patience)
+      request: request, pass: pass, base: "", cluster: store.context, timeout: TestArchive.patience)
     let response: HTTPResponse
     do { response = try await call.answer((request.pathSegments ?? []).filter { !$0.isEmpty }) } catch {
       response = Problem(error).response
@@ -124,8 +124,8 @@ struct ArchivedVisitTests {
     var options: ImportOptions = ImportOptions()
     options.sources = sources
     options.replaces = true
-    var importer: Importer<MemoryKeyspace> = Importer(
-      encounters: ward.store, system: archive.system, options: options, agent: Ward.agent, clock: { Ward.now })
+    var importer: Importer = Importer(
+      encounters: ward.store.context, system: archive.system, options: options, agent: Ward.agent, clock: { Ward.now })
     try await importer.run([ResourceLines(resources)])
     return importer.report.refusals.flatMap(\.issues).map(\.code)
   }
@@ -297,7 +297,9 @@ struct ArchivedVisitTests {
     }
     let patient = try #require(ResourceID(stored("Patient")[0]["id"]?.string ?? ""))
     let record = try await ward.store.record(of: patient).resources
-    #expect(try await ward.store.attachments(of: record, timeout: TestArchive.patience).map(\.json) == stored("Binary"))
+    #expect(
+      try await ward.store.context.allowingEachRead(TestArchive.patience).attachments(of: record).map(\.json)
+        == stored("Binary"))
     try await archive.erase(patient)
     #expect(stored("Binary") == [])
   }

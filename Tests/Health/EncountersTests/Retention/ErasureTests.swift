@@ -60,8 +60,8 @@ struct ErasureTests {
     _ = try await archive.killed(after: 5) { try await archive.erase(patient) }
     #expect(try await archive.faults().count == 1)
     try await ward.run(ward.amending(patient, to: unmarked.with(["gender": "other"])))
-    #expect(await ward.store.erasureWarnings(aboutCall: archivedCall, timeout: TestArchive.patience).count == 1)
-    #expect(await ward.store.erasureWarnings(aboutCall: neighboursCall, timeout: TestArchive.patience) == [])
+    #expect(await ward.store.context.within(TestArchive.patience).erasureWarnings(aboutCall: archivedCall).count == 1)
+    #expect(await ward.store.context.within(TestArchive.patience).erasureWarnings(aboutCall: neighboursCall) == [])
     let opened = try await ward.perform(
       OpenEncounter(at: Ward.service111, for: .patient(patient), R4.Encounter(.virtual)))
     #expect(opened.codes.contains(.beingErased))
@@ -140,7 +140,7 @@ struct ErasureTests {
     let report = try await archive.erase(patient)
     #expect(report.files == 2 && report.problems == [])
     try await expectOnlyProof(report)
-    let proof = try await ward.store.access(report.request, timeout: TestArchive.patience)
+    let proof = try await ward.store.context.allowingEachRead(TestArchive.patience).access(report.request)
     #expect(proof?.subjects == ["Patient/\(patient)"] && proof?.purpose == "review 17")
     await #expect(throws: EncounterError.self) { try await archive.recall(archivedCall) }
     await #expect(throws: EncounterError.archivedRequest) {

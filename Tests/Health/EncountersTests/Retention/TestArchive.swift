@@ -32,12 +32,12 @@ struct TestArchive {
   var holds: LegalHoldStore { LegalHoldStore(system: system, timeout: Self.patience) }
 
   /// The cluster as the jobs see it, with the clock advanced by `days`. Requests through `ward` keep their own time.
-  var cluster: RetentionClient<LaterKeyspace> {
+  var cluster: RetentionClient {
     let now = WallTime(milliseconds: Ward.morning.hours(24 * days).milliseconds)
     let store = EncounterStore(secrets: secrets) {
       LaterKeyspace(keyspace: ward.keyspace($0), now: now, cluster: clusterID)
     }
-    return RetentionClient(store, as: Ward.agent, timeout: Self.patience)
+    return RetentionClient(store.context, as: Ward.agent, timeout: Self.patience)
   }
 
   func storage(_ directories: [String] = ["/a", "/b"]) throws -> ArchiveStorage {

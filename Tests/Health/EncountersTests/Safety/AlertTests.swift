@@ -84,13 +84,16 @@ struct AlertTests {
     let taken = try await ward.store.perform(taking, as: ward.request())
     let subject: Access.Subject = .encounter(taken.result.encounter.id, near: .england)
     #expect(taken.result.patient == patient && taken.warnings.map(\.code).contains(.notUpdated))
-    #expect(await ward.store.restrictions(of: [subject], timeout: .seconds(600))[subject] == .restricted(by: [patient]))
+    #expect(
+      await ward.store.context.within(.seconds(600)).restrictions(of: [subject])[subject] == .restricted(by: [patient]))
     #expect(try await ward.refusal(of: ward.prescribing(for: taken.result.encounter.id)).code == .deceased)
 
     ward.keyspace(.wales).intercept(nil)
     for copied in [1, 0] {
       #expect(
-        await ward.store.copyPendingDetails(in: .england, by: ward.request().agent, timeout: .seconds(600)).copied
+        await ward.store.context.allowingEachRead(.seconds(600)).copyPendingDetails(
+          in: .england, by: ward.request().agent
+        ).copied
           == copied)
     }
     #expect(try await ward.store.read(R4.Patient.self, patient).resource.alerts == [.deceased, .restricted])
@@ -162,7 +165,11 @@ struct AlertTests {
     }
     let (patient, slot) = try #require(ids)
     #expect(ward.rows("r/Patient/").map(\.modRevision) == other.rows("r/Patient/").map(\.modRevision))
-    let desk = ward.store.sharing(Nation.allCases.map(other.keyspace), as: nil)
+    let desk = other.store
+    for key in [Keys.head("Patient", patient), Keys.body("Patient", patient)] {
+      let address = RowAddress(.england, key)
+      desk.context.recent.remember(try #require(ward.store.context.recent.row(address)), at: address)
+    }
     let refusal = await #expect(throws: EncounterError.self) {
       try await desk.perform(BookAppointment(slot, for: nil, patient: patient), as: ward.request())
     }

@@ -50,7 +50,9 @@ struct UrgencyTests {
     try await ward.run(RequestCallback(for: call, by: Ward.service111, Priority(.callbackWithin4Hours)))
     let caller = Caller(try #require(Principal("a/service/desk")))
     let rules = AccessRules(grants: ["a/service/desk": ["dispatch"]])
-    let desk = ward.store.over { CallersKeyspace(store: $1, caller: caller, rules: rules, noteRefusal: { _ in }) }
+    let desk = EncounterStore(secrets: ward.store.context.secrets) {
+      CallersKeyspace(store: ward.keyspace($0), caller: caller, rules: rules, noteRefusal: { _ in })
+    }
     #expect(try await desk.perform(disposing(call, "C1"), as: ward.request()).codes == [.notRaised])
     #expect(try await [ward.encounter(call).rank, ward.task(task).rank] == [0, 0])
   }

@@ -51,7 +51,7 @@ extension Ward {
   }
 
   func body(_ name: VersionedID) async throws -> JSONValue {
-    try #require(try await store.current(name.type, name.id, timeout: .seconds(600))).json
+    try #require(try await store.context.within(.seconds(600)).current(name.type, name.id)).json
   }
 
   func alerts(_ patient: ResourceID) async throws -> [PatientAlert] {

@@ -61,7 +61,7 @@ struct Shelf {
   @discardableResult
   func take(_ inputs: [TextInput], _ options: ImportOptions = ImportOptions()) async throws -> ImportReport {
     var importer = Importer(
-      encounters: store, system: system, options: options,
+      encounters: store.context, system: system, options: options,
       agent: Agent(user: "tests", role: "import", organisation: "", software: "tests 1"), clock: { Self.now })
     try await importer.run(inputs)
     return importer.report

@@ -149,7 +149,7 @@ extension EncounterDesk {
     if service == nil, let nation = task.home {
       let timeout = try invocation.timeout()
       let found = try await reading { () async throws(EncounterError) in
-        try await store.read(R4.Task.self, task, timeout: timeout)
+        try await store.within(timeout).read(R4.Task.self, task)
       }
       service = found.resource.service.flatMap { Service(nation, $0) }
     }

@@ -172,7 +172,9 @@ extension EncounterDesk {
     }
     let (timeout, console) = (try invocation.timeout(), console)
     let found = try await despiteSilence {
-      try await $0.unfinishedLinks(timeout: timeout) { console.progress("\($0) requests searched", isMilestone: false) }
+      try await $0.allowingEachRead(timeout).unfinishedLinks() {
+        console.progress("\($0) requests searched", isMilestone: false)
+      }
     }
     let calls = found.value
     console.clearProgress()

@@ -47,7 +47,7 @@ extension EncounterDesk {
     case "--open":
       let service = try neededService("--open", "the service whose encounters to list")
       async let absent = try? store.silentNations(within: min(timeout, .seconds(1)))
-      let open = try await store.openEncounters(at: service, limit: limit, timeout: timeout)
+      let open = try await store.within(timeout).openEncounters(at: service, limit: limit)
       // `absent` holds the unreachable nations, or nil if no nation answered in time. In that case, treat every nation
       // but the service's own as unreachable.
       let silent = (await absent ?? Nation.allCases).filter { $0 != service.nation }
@@ -62,11 +62,12 @@ extension EncounterDesk {
     case "--patient":
       let patient = try await resource(R4.Patient.type, try need("--patient", "the patient's id"), called: "--patient")
       let found: PartialAnswer<(calls: [EncounterFound], warnings: [EncounterWarning])> = try await despiteSilence {
-        let (calls, warnings): ([EncounterFound], [EncounterWarning]) = try await $0.encountersAndWarnings(
-          of: patient, limit: limit, timeout: timeout)
+        let (calls, warnings): ([EncounterFound], [EncounterWarning]) = try await $0.within(timeout)
+          .encountersAndWarnings(
+            of: patient, limit: limit)
         // Check that the patient exists, so that a mistyped id does not read as "no calls".
-        if calls.isEmpty { _ = try await $0.read(R4.Patient.self, patient, includingHidden: true, timeout: timeout) }
-        return (calls, try await warnings + $0.archiveWarnings(about: calls.map(\.encounter), timeout: timeout))
+        if calls.isEmpty { _ = try await $0.within(timeout).read(R4.Patient.self, patient, includingHidden: true) }
+        return (calls, try await warnings + $0.within(timeout).archiveWarnings(about: calls.map(\.encounter)))
       }
       try noteAccess(to: patient)
       await warnIfNotRebuilt("encounters of merged records, or that name the patient by number, may be missing")
@@ -101,8 +102,8 @@ extension EncounterDesk {
     var warnings: [EncounterWarning] = []
     var cursor: String?
     repeat {
-      let page: EncounterFound.Page = try await store.changedEncounters(
-        at: service, since: start, before: moment("--before"), after: cursor, timeout: invocation.timeout())
+      let page: EncounterFound.Page = try await store.allowingEachRead(invocation.timeout()).changedEncounters(
+        at: service, since: start, before: moment("--before"), after: cursor)
       calls += page.encounters
       warnings += page.warnings.filter { !warnings.contains($0) }
       cursor = page.next

@@ -116,12 +116,12 @@ extension EncounterDesk {
     }
     let timeout = try invocation.timeout()
     let found = try await reading { () async throws(EncounterError) in
-      try await store.findPatients(number, timeout: timeout)
+      try await store.within(timeout).findPatients(number)
     }
     var active: [ResourceID] = []
     for match in found.patients {
       let patient = try await reading { () async throws(EncounterError) in
-        try await store.active(match.patient, timeout: timeout)
+        try await store.within(timeout).active(match.patient)
       }
       if let patient, !active.contains(patient) { active.append(patient) }
     }

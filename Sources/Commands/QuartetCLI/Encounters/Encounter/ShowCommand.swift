@@ -32,22 +32,22 @@ extension EncounterDesk {
       if invocation.has("--history") { return try await history(id, timeout) }
       if let version = try invocation.integer("--version", in: 1...UInt64.max) {
         let found = try await reading { () async throws(EncounterError) in
-          try await store.read(R4.Encounter.self, id, version: version, timeout: timeout)
+          try await store.within(timeout).read(R4.Encounter.self, id, version: version)
         }
         console.json(found.resource.json)
         show(found.resource.archiveWarnings)
         return .ok
       }
       let found = try await reading { () async throws(EncounterError) in
-        try await store.read(R4.Encounter.self, id, includingHidden: true, timeout: timeout)
+        try await store.within(timeout).read(R4.Encounter.self, id, includingHidden: true)
       }
       var withheld: [String] = []
       let parts = try await despiteSilence { store in
         do {
-          return try await store.everything(of: id, timeout: timeout)
+          return try await store.within(timeout).everything(of: id)
         } catch let error as EncounterError where error.code == .unauthorised {
-          withheld = try await store.withheldTypes(of: id, timeout: timeout)
-          return try await store.everything(of: id, without: withheld, timeout: timeout)
+          withheld = try await store.within(timeout).withheldTypes(of: id)
+          return try await store.within(timeout).everything(of: id, without: withheld)
         }
       }
       let recorded = try await alerts(of: parts.value, timeout)
@@ -74,17 +74,17 @@ extension EncounterDesk {
     else {
       return []
     }
-    guard patient.replacedBy != nil, let id = try? await store.active(part.id, timeout: timeout / 2),
-      let survivor = try? await store.read(R4.Patient.self, id, timeout: timeout / 2).resource
+    guard patient.replacedBy != nil, let id = try? await store.within(timeout / 2).active(part.id),
+      let survivor = try? await store.within(timeout / 2).read(R4.Patient.self, id).resource
     else { return patient.alerts }
     return survivor.alerts + [.merged]
   }
 
   private func history(_ id: ResourceID, _ timeout: Interval) async throws -> ExitCode {
     let notes = try await reading { () async throws(EncounterError) in
-      try await store.history(R4.Encounter.type, id, timeout: timeout)
+      try await store.within(timeout).history(R4.Encounter.type, id)
     }
-    let warnings = try await store.archiveWarnings(about: [id], timeout: timeout)
+    let warnings = try await store.within(timeout).archiveWarnings(about: [id])
     if invocation.isJSON {
       print(
         warning: warnings,

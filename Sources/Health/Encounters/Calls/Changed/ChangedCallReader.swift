@@ -18,7 +18,7 @@ extension StoredJSON {
 }
 
 /// Works out which of a service's calls a batch of requests has changed.
-struct ChangedCallReader<Store: KeyValueStore> {
+struct ChangedCallReader {
   private typealias Write = (resource: VersionedID, revision: Revision)
 
   /// These types never refer to a call, so they are not read.
@@ -33,15 +33,15 @@ struct ChangedCallReader<Store: KeyValueStore> {
   private static var versionsAtOnce: Int { 64 }
 
   private let query: ChangedCallQuery
-  private var reader: RecordReader<Store>
+  private var reader: RecordReader
   /// Whether each call that has been examined is the service's.
   private var isOwn: [RowAddress: Bool] = [:]
   /// The types that were skipped because the caller may not read them.
   private(set) var forbiddenTypes: Set<String> = []
 
-  init(_ store: EncounterStore<Store>, _ query: ChangedCallQuery, timeout: Interval) {
+  init(_ store: StoreContext, _ query: ChangedCallQuery, timeout: Interval) {
     self.query = query
-    reader = RecordReader(store) { timeout }
+    reader = RecordReader(store.allowingEachRead(timeout))
   }
 
   /// Returns the service's calls that these requests changed and no request in `rest` did, by their last change.
@@ -49,7 +49,7 @@ struct ChangedCallReader<Store: KeyValueStore> {
     async throws(EncounterError) -> [ChangedCall]
   {
     // Empty the cache, so that memory holds one batch at a time.
-    reader = RecordReader(reader.store, timeout: reader.timeout)
+    reader = RecordReader(reader.store)
     let changed: [RowAddress: ChangedCall] = try await calls(changedBy: rows(records))
     try await classify(changed.values.map(\.call).filter { isOwn[$0.row] == nil })
     let own: [ChangedCall] = changed.values.filter { isOwn[$0.call.row] == true }

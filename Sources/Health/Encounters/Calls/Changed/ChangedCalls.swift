@@ -1,5 +1,5 @@
-public import QuartetBase
-public import QuartetClient
+package import QuartetBase
+import QuartetClient
 
 extension EncounterFound {
   /// One page of the calls of a period.
@@ -28,36 +28,22 @@ package struct ChangedCallQuery: Sendable {
   }
 }
 
-extension EncounterStore where Store: ChangeSource {
-  /// Returns a page of a service's calls that began or changed in a period, whatever their status. Fetch each with
-  /// ``everything(of:timeout:)``.
-  ///
-  /// A call is the service's if the service has ever had the call or one of its tasks. It has changed if the encounter,
-  /// its patient or a resource that refers to it was stored. The pages together list each call once.
-  ///
-  /// - Parameters:
-  ///   - start: in cluster time. The time on a paper form does not count.
-  ///   - end: exclusive. The period ends at the latest when the first page is read.
-  ///   - cursor: ``EncounterFound/Page/next`` of the previous page, for the same service and period.
-  ///   - timeout: of each read. The page ends early once half of it has passed.
-  /// - Throws: `unavailable` if a nation is unreachable; `invalid` if the cursor is not one of this cluster. `damaged`
-  ///   if a row is corrupt; use ``reportingDamage(to:)`` to report and skip it instead.
-  public func changedEncounters(
-    at service: Service, since start: Instant, before end: Instant? = nil, after cursor: String? = nil,
-    limit: Int = 200, timeout: Interval = .seconds(5)
+extension StoreContext {
+  package func changedEncounters(
+    at service: Service, since start: Instant, before end: Instant? = nil, after cursor: String? = nil, limit: Int = 200
   ) async throws(EncounterError) -> EncounterFound.Page {
     var query: ChangedCallQuery = ChangedCallQuery(service)
     query.from = start
     query.before = end
-    return try await changedEncounters(query, after: cursor, limit: limit, timeout: timeout)
+    return try await changedEncounters(query, after: cursor, limit: limit)
   }
 
-  package func changedEncounters(_ query: ChangedCallQuery, after cursor: String?, limit: Int, timeout: Interval)
+  package func changedEncounters(_ query: ChangedCallQuery, after cursor: String?, limit: Int)
     async throws(EncounterError) -> EncounterFound.Page
   {
     guard limit > 0 else { throw .invalid("limit", "the limit must be at least 1") }
     return try await failingOnUnreportedCorruption { (store) async throws(EncounterError) in
-      var pager: ChangedCallPager<Store> = ChangedCallPager(store, query, limit: limit, timeout: timeout)
+      var pager: ChangedCallPager = ChangedCallPager(store, query, limit: limit, timeout: timeout)
       return try await pager.read(after: cursor)
     }
   }
@@ -69,21 +55,21 @@ extension EncounterStore where Store: ChangeSource {
 /// would miss the writes of older programs, and those of a pharmacy or clinic, which cannot see who had a call's tasks.
 ///
 /// A call is listed in the batch of records that has its last change, so the cursor need not remember any calls.
-private struct ChangedCallPager<Store: ChangeSource> {
+private struct ChangedCallPager {
   /// Bounds the work for one page, however few of the period's calls are the service's.
   private static var batchesMax: Int { 16 }
 
-  private let store: EncounterStore<Store>
+  private let store: StoreContext
   private let query: ChangedCallQuery
   private let limit: Int
   private let timeout: Interval
-  private var reader: ChangedCallReader<AnsweringKeyspace<Store>>
+  private var reader: ChangedCallReader
   private var calls: [EncounterFound] = []
   private var stubs: [ResourceID] = []
   private var isCompacted: Bool = false
   private var beginsInFuture: Bool = false
 
-  init(_ store: EncounterStore<Store>, _ query: ChangedCallQuery, limit: Int, timeout: Interval) {
+  init(_ store: StoreContext, _ query: ChangedCallQuery, limit: Int, timeout: Interval) {
     self.store = store
     self.query = query
     self.limit = limit
@@ -113,7 +99,7 @@ private struct ChangedCallPager<Store: ChangeSource> {
     }
     var cursor: ChangedCallCursor = ChangedCallCursor()
     for nation in nations {
-      let log: RequestLog<Store> = RequestLog(store: store, nation: nation, timeout: timeout)
+      let log: RequestLog = RequestLog(store: store, nation: nation, timeout: timeout)
       let state: (origin: Origin, compacted: Revision) = try await log.state()
       var span: ChangedCallCursor.Span = .init(nation: nation, after: .zero, through: state.origin.revision)
       if let from = query.from { span.after = try await log.lastRevision(before: from, in: span) }
@@ -132,8 +118,8 @@ private struct ChangedCallPager<Store: ChangeSource> {
   private mutating func readBatch(of span: ChangedCallCursor.Span, at cursor: ChangedCallCursor)
     async throws(EncounterError) -> ChangedCallCursor
   {
-    let log: RequestLog<Store> = RequestLog(store: store, nation: span.nation, timeout: timeout)
-    let batch: RequestLog<Store>.Batch = try await log.firstBatch(of: span, in: cursor.cluster)
+    let log: RequestLog = RequestLog(store: store, nation: span.nation, timeout: timeout)
+    let batch: RequestLog.Batch = try await log.firstBatch(of: span, in: cursor.cluster)
     if span.after < batch.compacted { isCompacted = true }
     let rest: ChangedCallCursor = cursor.advanced(through: batch.through)
     for change in try await reader.lastChanges(by: batch.records, unlessChangedIn: rest) where cursor.precedes(change) {
@@ -151,7 +137,7 @@ private struct ChangedCallPager<Store: ChangeSource> {
   }
 
   private func warnings() async throws(EncounterError) -> [EncounterWarning] {
-    var warnings: [EncounterWarning] = try await store.archiveWarnings(in: nations, since: query.from, timeout: timeout)
+    var warnings: [EncounterWarning] = try await store.within(timeout).archiveWarnings(in: nations, since: query.from)
     warnings += EncounterWarning.archived(stubs)
     if beginsInFuture {
       warnings.append(EncounterWarning(.partialList, "the period begins in the future: check its date and time zone"))

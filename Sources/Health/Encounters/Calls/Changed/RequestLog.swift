@@ -5,7 +5,7 @@ import QuartetWire
 
 /// One nation's request records in the order of their commits. Compaction keeps a record in its place, unless the
 /// record was rewritten.
-struct RequestLog<Store: ChangeSource> {
+struct RequestLog {
   struct Batch {
     var records: [RowAddress] = []
     /// The batch has every record up to this revision.
@@ -15,7 +15,7 @@ struct RequestLog<Store: ChangeSource> {
 
   private static var batchSize: Int { 256 }
 
-  let store: EncounterStore<Store>
+  let store: StoreContext
   let nation: Nation
   let timeout: Interval
 
@@ -81,7 +81,7 @@ struct RequestLog<Store: ChangeSource> {
   /// unreadable record counts as late, so that the period's start does not move past it.
   private func milliseconds(of row: StateRow) async throws(EncounterError) -> Int64 {
     if let stamp = row.stamp { return stamp.time.milliseconds }
-    let stored: [KeyValue?] = try await RecordReader(store) { timeout }.rows([row.key], of: nation)
+    let stored: [KeyValue?] = try await RecordReader(store.allowingEachRead(timeout)).rows([row.key], of: nation)
     let record: RequestRecord? = RequestRecord(stored[0]?.value?.bytes ?? [], request: .zero, home: nation)
     if stored[0] != nil, record == nil { store.reportDamage(row.key, of: nation) }
     return (record?.clusterTime ?? record?.at)?.milliseconds ?? .max

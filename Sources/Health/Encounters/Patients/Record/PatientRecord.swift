@@ -1,4 +1,4 @@
-public import QuartetBase
+package import QuartetBase
 import QuartetClient
 import QuartetJSON
 import QuartetModel
@@ -32,47 +32,32 @@ struct RecordEntry: Hashable, Sendable {
   var reference: String { "\(resource.type)/\(resource.id)" }
 }
 
-extension EncounterStore {
-  /// Returns a person's whole record, given any of the records that were merged into it. It covers unmerged records that
-  /// are certainly the person's.
-  ///
-  /// Any nation listed by ``nationsToRebuild(timeout:)`` needs a full scan, which is slow.
-  ///
-  /// - Parameter timeout: the time limit of each read.
-  /// - Throws: `unavailable` if a nation is unreachable. Use ``despiteSilence(timeout:_:)`` to get an answer without
-  ///   that nation.
-  public func record(of patient: ResourceID, timeout: Interval = .seconds(5)) async throws(EncounterError)
+extension StoreContext {
+  package func record(of patient: ResourceID) async throws(EncounterError)
     -> PatientRecord
   {
-    try await record(of: patient, scanning: try await nationsToRebuild(timeout: timeout), timeout: timeout)
+    try await record(of: patient, scanning: try await nationsToRebuild())
   }
 
-  /// Returns a person's resources of one type, such as `AllergyIntolerance`, `MedicationRequest`, `Condition`,
-  /// `Observation` or `Appointment`. The caller needs no permission to read the other types.
-  ///
-  /// The result covers unmerged records that are certainly the person's. Resources of records that are only possible
-  /// matches are listed in `doubtful`.
-  public func record(of patient: ResourceID, only type: String, timeout: Interval = .seconds(5))
+  package func record(of patient: ResourceID, only type: String)
     async throws(EncounterError) -> PatientRecord
   {
     guard keyPart(type) != nil, ![R4.Patient.type, R4.Encounter.type, R4.Location.type].contains(type) else {
       throw .invalid("type", "the type must be a FHIR resource type other than Patient, Encounter or Location")
     }
-    var found = try await record(of: patient, only: type, withRelated: true, timeout: timeout)
+    var found = try await record(of: patient, only: type, withRelated: true)
     let possible = found.entries.filter { !$0.isCertain && !$0.resource.json.isEnteredInError }
     found.doubtful += possible.map(\.reference)
     found.warnings += possible.compactMap(\.possibleAllergyWarning)
     return found
   }
 
-  package func record(of patient: ResourceID, only type: String, withRelated: Bool, timeout: Interval)
+  package func record(of patient: ResourceID, only type: String, withRelated: Bool)
     async throws(EncounterError) -> PatientRecord
   {
-    let scanning = try await nationsToRebuild(timeout: timeout)
+    let scanning = try await nationsToRebuild()
     return try await failingOnUnreportedCorruption { (store) async throws(EncounterError) in
-      var search = try await RecordSearch(store, patient, only: type, withRelated: withRelated, scanning: scanning) {
-        timeout
-      }
+      var search = try await RecordSearch(store, patient, only: type, withRelated: withRelated, scanning: scanning)
       var found = try await search.record()
       found.warnings += try await search.archiveWarnings()
       return found
@@ -84,13 +69,13 @@ extension EncounterStore {
   ///   - withCertain: if false, unmerged records that are certainly the person's are only named, in `doubtful` and
   ///     `omittedRecords`.
   package func record(
-    of patient: ResourceID, scanning: [Nation], withCertain: Bool = true, timeout: Interval
+    of patient: ResourceID, scanning: [Nation], withCertain: Bool = true
   ) async throws(EncounterError) -> PatientRecord {
     var search = try await RecordSearch(
       self, patient, withRelated: withCertain, includesPossible: false, scanning: scanning
-    ) { timeout }
+    )
     var found = try await search.record()
-    let unmerged = try await unmergedRecords(of: patient, scanning: scanning, timeout: timeout)
+    let unmerged = try await unmergedRecords(of: patient, scanning: scanning)
     if !withCertain { found.omittedRecords = unmerged.certain }
     found.doubtful = Set(found.doubtful + unmerged.possible + found.omittedRecords.map { "\(R4.Patient.type)/\($0)" })
       .sorted()
@@ -99,19 +84,19 @@ extension EncounterStore {
   }
 
   /// Returns the resources of one record and of those that were merged into it, as an erasure and a legal hold need them.
-  package func mergedRecord(of patient: ResourceID, timeout: Interval) async throws(EncounterError) -> PatientRecord {
+  package func mergedRecord(of patient: ResourceID) async throws(EncounterError) -> PatientRecord {
     try await record(
-      of: patient, scanning: try await nationsToRebuild(timeout: timeout), withCertain: false, timeout: timeout)
+      of: patient, scanning: try await nationsToRebuild(), withCertain: false)
   }
 
   /// Returns the Patient records that certainly or possibly are the same person's but were never merged, and warnings
   /// about the active allergies of the possible ones.
-  func unmergedRecords(of patient: ResourceID, scanning: [Nation], timeout: Interval) async throws(EncounterError)
+  func unmergedRecords(of patient: ResourceID, scanning: [Nation]) async throws(EncounterError)
     -> (certain: [ResourceID], possible: [String], warnings: [EncounterWarning])
   {
     var search = try await RecordSearch(
       self, patient, only: R4.AllergyIntolerance.type, withRelated: true, scanning: scanning
-    ) { timeout }
+    )
     let allergies: PatientRecord = try await search.record()
     return (
       search.related.filter(\.isCertain).map(\.record.id).sorted(),
@@ -122,13 +107,11 @@ extension EncounterStore {
 
   /// Returns the Patient records that searches for this patient cover, and their calls. Those are the merged records,
   /// the related ones whether certain or possible, and the patients of calls that were cancelled as duplicates.
-  package func searchScope(of patient: ResourceID, timeout: Interval) async throws(EncounterError)
+  package func searchScope(of patient: ResourceID) async throws(EncounterError)
     -> (records: [ResourceID], calls: [StoredJSON])
   {
-    let scanning: [Nation] = try await nationsToRebuild(timeout: timeout)
-    var search = try await RecordSearch(self, patient, only: R4.Encounter.type, withRelated: true, scanning: scanning) {
-      timeout
-    }
+    let scanning: [Nation] = try await nationsToRebuild()
+    var search = try await RecordSearch(self, patient, only: R4.Encounter.type, withRelated: true, scanning: scanning)
     let calls: [StoredJSON] = try await search.record().entries.map(\.resource)
     let duplicates: [ResourceID] = calls.flatMap { call in
       (R4.Encounter(json: call.json)?.duplicatePatients ?? []).map { ResourceID($0.text, at: call.nation) ?? $0 }
@@ -136,38 +119,29 @@ extension EncounterStore {
     return (search.coveredRecords + duplicates, calls)
   }
 
-  /// The encounters of a person, latest first, wherever they took place. Those without a start come last.
-  ///
-  /// In the nations listed by ``nationsToRebuild(timeout:)``, the result misses encounters that refer to the patient by
-  /// national number, or to a duplicate record that the surviving record does not link back to.
-  public func encounters(
-    of patient: ResourceID, limit: Int = .max, timeout: Interval = .seconds(5)
-  ) async throws(EncounterError) -> [EncounterFound] {
-    try await encountersAndWarnings(of: patient, limit: limit, timeout: timeout).calls
+  package func encounters(of patient: ResourceID, limit: Int = .max) async throws(EncounterError) -> [EncounterFound] {
+    try await encountersAndWarnings(of: patient, limit: limit).calls
   }
 
   /// Like ``encounters(of:limit:timeout:)``, with a warning if the record is being erased.
   /// - Parameter withCertain: whether it covers unmerged records that are certainly the person's.
-  package func encountersAndWarnings(of patient: ResourceID, limit: Int, withCertain: Bool = true, timeout: Interval)
+  package func encountersAndWarnings(of patient: ResourceID, limit: Int, withCertain: Bool = true)
     async throws(EncounterError)
     -> (calls: [EncounterFound], warnings: [EncounterWarning])
   {
-    let clock = Deadline(timeout)
-    var search = try await RecordSearch(self, patient, withRelated: withCertain, includesPossible: false, scanning: [])
-    { clock.rest }
+    let store = await readingAhead(about: [.patient(patient, near: .england)], .record(types: [R4.Encounter.type]))
+    var search = try await RecordSearch(store, patient, withRelated: withCertain, includesPossible: false, scanning: [])
     return (try await search.encounters(limit: limit), search.warnings)
   }
 
-  /// Returns the reachable nations that may lack the index rows introduced in 0.3.0. ``rebuildIndexes(timeout:)`` adds
-  /// those rows.
-  public func nationsToRebuild(timeout: Interval = .seconds(5)) async throws(EncounterError) -> [Nation] {
-    try await indexGaps(timeout: timeout).heard.filter(\.value).map(\.nation)
+  package func nationsToRebuild() async throws(EncounterError) -> [Nation] {
+    try await indexGaps().heard.filter(\.value).map(\.nation)
   }
 
   /// Returns, for each nation that answers, whether its indexes need to be rebuilt.
-  func indexGaps(timeout: Interval) async throws(EncounterError) -> Answers<Bool> {
+  func indexGaps() async throws(EncounterError) -> Answers<Bool> {
     try await everywhereInReach { (store) async throws(QuartetError) in
-      let rows = try await store.get([Keys.indexKeys, Keys.fullyIndexed], options: ReadOptions(timeout: timeout)).value
+      let rows = try await store.get([Keys.indexKeys, Keys.fullyIndexed], options: clock.reading).value
       return rows[0] != nil && rows[1] == nil
     }
   }

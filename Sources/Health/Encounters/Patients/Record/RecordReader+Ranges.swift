@@ -17,7 +17,7 @@ extension RecordReader {
         (nation, Array(Set(ranges)).filter { rowsRead[nation]?[$0] == nil })
       })
     for start in stride(from: 0, to: missing.values.map(\.count).max() ?? 0, by: rangesAtOnce) {
-      let (store, options) = (store, ReadOptions(timeout: timeout()))
+      let (store, options) = (store, store.clock.reading)
       let listLimit = listLimit
       let answers = try await store.inEachNation { (nation) async throws(QuartetError) in
         let some = (missing[nation] ?? []).dropFirst(start).prefix(rangesAtOnce)
@@ -41,7 +41,7 @@ extension RecordReader {
   }
 
   private static func read(
-    _ ranges: ArraySlice<KeyRange>, from keyspace: EncryptedKeyspace<Store>, _ listLimit: (type: String, count: Int)?,
+    _ ranges: ArraySlice<KeyRange>, from keyspace: EncryptedKeyspace, _ listLimit: (type: String, count: Int)?,
     _ options: ReadOptions
   ) async throws(QuartetError) -> [KeyRange: [KeyValue]] {
     let results = await withTaskGroup(of: RangeReadResult.self) { group in

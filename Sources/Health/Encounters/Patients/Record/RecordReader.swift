@@ -6,7 +6,7 @@ import QuartetModel
 
 /// Determines which person a resource belongs to, following merges, relinked calls and national numbers. The reader
 /// fetches the necessary rows from all nations, and caches each resource that it loads.
-struct RecordReader<Store: KeyValueStore> {
+struct RecordReader {
   /// Identifies a person by the patient record that survives all merges. `home` is nil if that record is not stored.
   struct Person: Hashable {
     var id: ResourceID
@@ -23,9 +23,7 @@ struct RecordReader<Store: KeyValueStore> {
     var key: Person { Person(id: id, home: nation) }
   }
 
-  let store: EncounterStore<Store>
-  /// How long the next read may take.
-  let timeout: () -> Interval
+  let store: StoreContext
   /// If true, reads of individual resources may return stale data for a nation that is known to be partitioned.
   var takesLastKnown: Bool = false
   /// If set, reading an index range that lists resources of `type` stops once it has yielded `count` of them.
@@ -37,10 +35,7 @@ struct RecordReader<Store: KeyValueStore> {
   /// A cache of the rows of every range read so far.
   var rowsRead: [Nation: [KeyRange: [KeyValue]]] = [:]
 
-  init(_ store: EncounterStore<Store>, timeout: @escaping () -> Interval) {
-    self.store = store
-    self.timeout = timeout
-  }
+  init(_ store: StoreContext) { self.store = store }
 
   // MARK: Finding a resource's owner
 
@@ -136,7 +131,7 @@ struct RecordReader<Store: KeyValueStore> {
 
   private mutating func people(with number: PatientNumber) async throws(EncounterError) -> [Record] {
     if let known = holders[number] { return known }
-    let found = try await store.findPatients(number, timeout: timeout())
+    let found = try await store.findPatients(number)
     if let nation = found.silent.first {
       throw EncounterError(
         .unavailable, "'\(nation)' does not answer, and the patient's record may be there: try again")
@@ -153,7 +148,7 @@ struct RecordReader<Store: KeyValueStore> {
     else { return nil }
     return Record(
       id: found.id, nation: found.nation, resource: resource,
-      identity: PersonIdentity(patient: found.json, at: store.clock()))
+      identity: PersonIdentity(patient: found.json, at: store.localTime()))
   }
 
   /// Loads a resource by id. An imported id does not encode its home nation, so it is first looked up in `nation`,
@@ -171,25 +166,33 @@ struct RecordReader<Store: KeyValueStore> {
   }
 
   /// Fetches resources from all nations concurrently into the cache of ``load(_:of:)``. Skips ids without a home
-  /// nation.
+  /// nation. If it throws, the cache still has what could be read, such as the types that the caller may read.
   mutating func preload(_ names: [ResourceName]) async throws(EncounterError) {
-    var missing: [RowAddress: String] = [:]
+    var missing: [Nation: [String: Set<Key>]] = [:]
     for name in names {
       guard let nation = name.id.home else { continue }
-      let address = RowAddress(nation, Keys.body(name.type, name.id))
-      if bodies[address] == nil { missing[address] = name.type }
+      let key = Keys.body(name.type, name.id)
+      if bodies[RowAddress(nation, key)] == nil { missing[nation, default: [:]][name.type, default: []].insert(key) }
     }
-    let keys = Dictionary(grouping: missing.keys, by: \.nation).mapValues { $0.map(\.key).sorted() }
-    let (store, options) = (store, ReadOptions(timeout: timeout()))
-    let answers = try await store.inEachNation { (nation) async throws(QuartetError) -> [KeyValue?] in
-      guard let keys = keys[nation] else { return [] }
-      return try await store.store(of: nation).get(keys, options: options).value
-    }
-    for (nation, rows) in try answers.all() {
-      for (key, row) in zip(keys[nation] ?? [], rows) {
-        let address = RowAddress(nation, key)
-        bodies.updateValue(row.flatMap { store.resource(missing[address] ?? "", in: $0, of: nation) }, forKey: address)
+    let batches = Nation.allCases.flatMap { nation in
+      missing[nation, default: [:]].sorted { $0.key < $1.key }.flatMap {
+        RowBatch.all($1.sorted(), type: $0, of: nation)
       }
+    }
+    let answers = await Set(batches).results(atOnce: RowBatch.atOnce) { [store] batch in
+      await outcome { () async throws(QuartetError) in
+        try await store.store(of: batch.nation).get(batch.keys, options: store.clock.reading).value
+      }
+    }
+    for batch in batches {
+      guard case .success(let rows)? = answers[batch] else { continue }
+      for (key, row) in zip(batch.keys, rows) {
+        let json = row.flatMap { store.resource(batch.type, in: $0, of: batch.nation) }
+        bodies.updateValue(json, forKey: RowAddress(batch.nation, key))
+      }
+    }
+    for batch in batches {
+      if case .failure(let error)? = answers[batch] { throw EncounterError(reading: error, from: batch.nation) }
     }
   }
 
@@ -210,9 +213,9 @@ struct RecordReader<Store: KeyValueStore> {
 
   func rows(_ keys: [Key], of nation: Nation) async throws(EncounterError) -> [KeyValue?] {
     guard !keys.isEmpty else { return [] }
-    let read = { (keyspace: EncryptedKeyspace<Store>) async throws(QuartetError) in
+    let read = { (keyspace: EncryptedKeyspace) async throws(QuartetError) in
       // Cap the timeout if stale data is acceptable, because the caller then gains nothing from a long wait.
-      let patience = takesLastKnown ? min(timeout(), AbsenceWatch.timeoutMax) : timeout()
+      let patience = takesLastKnown ? min(store.timeout, AbsenceWatch.timeoutMax) : store.timeout
       return try await keyspace.get(keys, options: ReadOptions(timeout: patience)).value
     }
     return try await store.reading { () async throws(QuartetError) in

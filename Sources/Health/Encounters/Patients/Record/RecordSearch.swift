@@ -8,10 +8,10 @@ import QuartetModel
 /// The search first finds the person's patient records: the survivor, those merged into it and, optionally, related
 /// unmerged records. It then takes candidate resources from the indexes, and keeps those that ``RecordReader`` confirms
 /// to belong to one of these records.
-struct RecordSearch<Store: KeyValueStore> {
+struct RecordSearch {
   private let includesPossible: Bool
-  private var reader: RecordReader<Store>
-  private let person: RecordReader<Store>.Person
+  private var reader: RecordReader
+  private let person: RecordReader.Person
   private let scanning: [Nation]
   private let alert: PatientAlert?
   private let suspected: [ResourceID]
@@ -20,9 +20,9 @@ struct RecordSearch<Store: KeyValueStore> {
   private var readsWholeCalls = false
   /// The ids of the person's records.
   private(set) var ids: [ResourceID] = []
-  private var records: [RecordReader<Store>.Record] = []
+  private var records: [RecordReader.Record] = []
   /// The records that may be the person's too, but were never merged.
-  private(set) var related: [RecordReader<Store>.RelatedPatient] = []
+  private(set) var related: [RecordReader.RelatedPatient] = []
   /// Candidates for ``related`` that were not examined, because there were too many.
   private var overlooked: [ResourceID] = []
   private(set) var warnings: [EncounterWarning] = []
@@ -33,12 +33,12 @@ struct RecordSearch<Store: KeyValueStore> {
   private var scannedMerges: [ResourceID: [ResourceID]] = [:]
 
   /// The person's surviving patient record, or nil if it is not stored.
-  var own: RecordReader<Store>.Record? { records.first }
+  var own: RecordReader.Record? { records.first }
 
   /// The ids of all records that the search covers or has overlooked, each with its home nation.
   var coveredRecords: [ResourceID] { records.map(\.id) + overlooked }
 
-  private var store: EncounterStore<Store> { reader.store }
+  private var store: StoreContext { reader.store }
   private var index: IndexEntries { IndexEntries(home: .england, secrets: store.secrets) }
 
   /// - Parameters:
@@ -49,18 +49,18 @@ struct RecordSearch<Store: KeyValueStore> {
   ///   - alert: if set, ``related`` holds only records that have this alert.
   ///   - earlier: a reader of the same request, whose rows need not be read again.
   init(
-    _ store: EncounterStore<Store>, _ patient: ResourceID, only type: String? = nil, limit: Int? = nil,
+    _ store: StoreContext, _ patient: ResourceID, only type: String? = nil, limit: Int? = nil,
     withRelated: Bool = false, includesPossible: Bool = true, suspected: [ResourceID] = [],
     having alert: PatientAlert? = nil,
-    scanning: [Nation], reusing earlier: RecordReader<Store>? = nil, timeout: @escaping () -> Interval
+    scanning: [Nation], reusing earlier: RecordReader? = nil
   ) async throws(EncounterError) {
     var located = patient
     do {
-      located = try await store.locate(R4.Patient.type, patient, timeout: timeout())
+      located = try await store.locate(R4.Patient.type, patient)
     } catch  where error.code == .notFound {
       // Continue without a record, because an imported resource may refer to a patient who is not stored.
     }
-    reader = earlier ?? RecordReader(store, timeout: timeout)
+    reader = earlier ?? RecordReader(store)
     if let type, let limit { reader.listLimit = (type, limit) }
     self.scanning = scanning
     self.includesPossible = includesPossible
@@ -95,7 +95,7 @@ struct RecordSearch<Store: KeyValueStore> {
 
   private mutating func addRelated() async throws(EncounterError) {
     let calls = Dictionary(grouping: try await listedEncounters(), by: \.home).values
-    let callers = try await reader.callers(of: calls.flatMap { $0.prefix(RecordReader<Store>.relatedMax / 2) })
+    let callers = try await reader.callers(of: calls.flatMap { $0.prefix(RecordReader.relatedMax / 2) })
     (related, overlooked) = try await reader.related(
       to: records[0].resource, merged: Array(records.dropFirst()), besides: Set(records.map(\.key)), callers: callers,
       suspected: suspected, having: alert)
@@ -136,14 +136,14 @@ struct RecordSearch<Store: KeyValueStore> {
     ids = Set(records.map(\.id)).sorted()
   }
 
-  private func isCovered(_ owner: RecordReader<Store>.Person?) -> Bool {
+  private func isCovered(_ owner: RecordReader.Person?) -> Bool {
     owner == person || related.contains { $0.record.key == owner }
   }
 
   private static func mergesPrefix(_ id: ResourceID) -> String { Keys.filing(id) + "\(R4.Patient.type)/" }
 
   /// Prefetches, in one round, the index ranges that ``record()`` reads first for these patient records.
-  private mutating func readAhead(for records: ArraySlice<RecordReader<Store>.Record>, and others: [KeyRange] = [])
+  private mutating func readAhead(for records: ArraySlice<RecordReader.Record>, and others: [KeyRange] = [])
     async throws(EncounterError)
   {
     let ids = records.map(\.id)
@@ -157,7 +157,7 @@ struct RecordSearch<Store: KeyValueStore> {
   /// numbers.
   private var prefixes: [String] { ids.map { Keys.filing($0) } + numberPrefixes(of: records[...]) }
 
-  private func numberPrefixes(of records: ArraySlice<RecordReader<Store>.Record>) -> [String] {
+  private func numberPrefixes(of records: ArraySlice<RecordReader.Record>) -> [String] {
     let numbers = records.flatMap(\.resource.allNumbers)
     return Set(numbers.map { Keys.filing(number: store.secrets.code(of: $0.number)) }).sorted()
   }
@@ -177,16 +177,20 @@ struct RecordSearch<Store: KeyValueStore> {
 
   // MARK: Results
 
-  /// Prepares a search for several types, by reading their index ranges in one round. Each call's index is then read once
-  /// for all types. For a patient with many calls that is left until after the first type, which must not wait for it.
-  mutating func prefetchIndexes(of types: [String]) async {
-    let (callsMax, prefixes) = (64, prefixes)
+  /// Prepares a search for several types: it reads each call's index once for all of them, and then all the resources
+  /// together. Whatever fails here is read again by the search for its type, which then reports the failure.
+  mutating func prefetch(_ types: [String]) async {
+    let prefixes = prefixes
     readsWholeCalls = true
-    guard let calls = try? await listedEncounters() else { return }
-    let filings = (types + [R4.Encounter.type]).flatMap { type in
-      prefixes.map { KeyRange(prefix: Key("\($0)\(type)/")) }
+    _ = await outcome { () async throws(EncounterError) in
+      let calls = try await listedEncounters()
+      let filings = (types + [R4.Encounter.type]).flatMap { type in
+        prefixes.map { KeyRange(prefix: Key("\($0)\(type)/")) }
+      }
+      var names = try await names(in: filings + calls.map { Keys.ofEncounter($0) })
+      names += calls.map { ResourceName(type: R4.Encounter.type, id: $0) }
+      try await reader.preload(names.filter { types.contains($0.type) })
     }
-    _ = try? await reader.rows(filings + (calls.count <= callsMax ? calls.map { Keys.ofEncounter($0) } : []))
   }
 
   /// Searches the same records for another type.
@@ -229,7 +233,7 @@ struct RecordSearch<Store: KeyValueStore> {
     if let type, !ArchivableResources.types.contains(type) { return [] }
     let calls =
       try await listedEncounters() + filed(under: narrowed(prefixes)).filter { $0.type == R4.Encounter.type }.map(\.id)
-    return try await store.archiveWarnings(about: calls, timeout: reader.timeout())
+    return try await store.archiveWarnings(about: calls)
   }
 
   /// Like ``record()``, but returns the candidates and a filter, for a caller that loads the resources itself in
@@ -354,10 +358,9 @@ struct RecordSearch<Store: KeyValueStore> {
   mutating func encounters(limit: Int) async throws(EncounterError) -> [EncounterFound] {
     var found: [EncounterFound] = []
     for id in ids {
-      let (store, timeout) = (store, reader.timeout())
-      let clock = Deadline(timeout)
+      let store = store
       let answers = try await store.inEachNation { (nation) async throws(QuartetError) in
-        try await store.listReader(of: nation, clock).list(EncounterFound.self, Keys.ofPatient(id), limit: limit)
+        try await store.listReader(of: nation).list(EncounterFound.self, Keys.ofPatient(id), limit: limit)
       }
       for (nation, listed) in try answers.all() where !listed.isEmpty {
         // Two nations may have imported different patients under the same id. Skip this nation's encounters if the id
@@ -391,7 +394,7 @@ struct RecordSearch<Store: KeyValueStore> {
     _ prefix: String, of nation: Nation, _ body: (ResourceName, JSONValue) -> Void
   ) async throws(EncounterError) {
     let query = RangeQuery(range: KeyRange(prefix: Key(prefix)))
-    var pages = store.store(of: nation).pages(query, size: 200, options: ReadOptions(timeout: reader.timeout()))
+    var pages = store.store(of: nation).pages(query, size: 200, options: store.clock.reading)
       .makeAsyncIterator()
     while let page = try await store.reading({ () async throws(QuartetError) in try await pages.next() }) {
       for row in page.value.items {

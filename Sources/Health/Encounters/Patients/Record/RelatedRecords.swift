@@ -23,7 +23,7 @@ extension RecordReader {
 
   /// Returns the ranges that ``related(to:merged:besides:callers:suspected:having:)`` reads, so that they can be read ahead.
   func ranges(relating patient: R4.Patient) -> [KeyRange] {
-    RelationSearch(patient, store.secrets, at: store.clock()).ranges
+    RelationSearch(patient, store.secrets, at: store.localTime()).ranges
   }
 
   /// Finds other Patient records that certainly or possibly describe the same person as `patient`, but have not been
@@ -42,12 +42,12 @@ extension RecordReader {
     to patient: R4.Patient, merged: [Record] = [], besides own: Set<Person> = [], callers: [ResourceID] = [],
     suspected: [ResourceID] = [], having alert: PatientAlert? = nil
   ) async throws(EncounterError) -> (records: [RelatedPatient], overlooked: [ResourceID]) {
-    var identity = PersonIdentity(patient: patient.json, at: store.clock())
+    var identity = PersonIdentity(patient: patient.json, at: store.localTime())
     for record in merged { identity.add(record.identity) }
     // Search by the record's own addresses too, so that adding others cannot hide a restricted record.
     let original = [patient.withoutAdditions].filter { $0.addresses != patient.addresses }
     let described = [patient] + original + merged.filter(\.identity.isKnown).prefix(4).map(\.resource)
-    let searches = described.map { RelationSearch($0, store.secrets, at: store.clock()) }
+    let searches = described.map { RelationSearch($0, store.secrets, at: store.localTime()) }
     _ = try await rows(searches.flatMap(\.ranges))
     let holders = try await rows(searches.flatMap(\.numberRanges)).compactMap { nation, row in
       row.key.lastPart.flatMap { ResourceID($0, at: nation) }

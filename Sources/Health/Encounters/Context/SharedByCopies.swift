@@ -3,9 +3,10 @@ import QuartetClient
 import QuartetNetwork
 import Synchronization
 
-/// The state that all copies of an `EncounterStore` share. That struct is copied at every step of a request, and
+/// The state that all copies of a ``StoreContext`` share. That struct is copied at every step of a request, and
 /// keeping this state behind one reference makes copying cheap.
 final class SharedByCopies: Sendable {
+  let keyspaces: [any KeyValueStore]
   let secrets: Mutex<IndexKeys>
   let ciphers: [KeyspaceCipher]
   /// Set if the store was given no keys.
@@ -16,8 +17,14 @@ final class SharedByCopies: Sendable {
   let times: ClusterTimes = ClusterTimes()
   let contacts: RecentContacts = RecentContacts()
   let knownQueues: KnownQueues = KnownQueues()
+  let recent: RecentRows = RecentRows()
+  let longRows: LongRows = LongRows()
 
-  init(_ secrets: IndexKeys, defaults: DefaultKeys? = nil, clock: (@Sendable () -> Instant)?) {
+  init(
+    _ keyspaces: [any KeyValueStore], _ secrets: IndexKeys, defaults: DefaultKeys? = nil,
+    clock: (@Sendable () -> Instant)?
+  ) {
+    self.keyspaces = keyspaces
     self.secrets = Mutex(secrets)
     ciphers = Nation.allCases.map { KeyspaceCipher(secrets, of: $0) }
     self.defaults = defaults

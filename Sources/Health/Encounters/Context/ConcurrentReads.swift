@@ -1,11 +1,14 @@
+import QuartetBase
+
 // Reads that do not depend on each other are sent together, because each round trip between nations takes 10 to 30 ms.
 
 extension Set where Element: Sendable {
   /// Maps the elements concurrently and omits nil results. Concurrency is limited, so that a large set does not starve
   /// other requests.
-  func results<Value: Sendable>(of work: @escaping @Sendable (Element) async -> Value?) async -> [Element: Value] {
-    let concurrencyMax = 16
-    return await withTaskGroup(of: (Element, Value?).self) { group in
+  func results<Value: Sendable>(atOnce concurrencyMax: Int = 16, of work: @escaping @Sendable (Element) async -> Value?)
+    async -> [Element: Value]
+  {
+    await withTaskGroup(of: (Element, Value?).self) { group in
       var results: [Element: Value] = [:]
       for (count, element) in enumerated() {
         if count >= concurrencyMax, let done = await group.next() { results[done.0] = done.1 }
@@ -34,8 +37,22 @@ extension Array where Element: Hashable & Sendable {
 ///
 /// Await all results before throwing one's error. Leaving early cancels the other reads, and a server would report such
 /// a cancelled read as the cause.
-func outcome<Value: Sendable>(of work: @Sendable () async throws(EncounterError) -> Value) async
-  -> Result<Value, EncounterError>
-{
+func outcome<Value, Failure>(of work: () async throws(Failure) -> Value) async -> Result<Value, Failure> {
   do { return .success(try await work()) } catch { return .failure(error) }
+}
+
+/// The keys of one request. They are of one type, because a node refuses all of them if the caller may not read one.
+struct RowBatch: Hashable, Sendable {
+  /// How many batches a query sends at once.
+  static let atOnce: Int = 32
+
+  let nation: Nation
+  let type: String
+  let keys: [Key]
+
+  static func all(_ keys: [Key], type: String, of nation: Nation) -> [RowBatch] {
+    stride(from: 0, to: keys.count, by: Limits.readKeysMax).map {
+      RowBatch(nation: nation, type: type, keys: Array(keys[$0...].prefix(Limits.readKeysMax)))
+    }
+  }
 }

@@ -43,52 +43,45 @@ enum CheckResult<Value: Sendable>: Sendable {
 /// - The checks end with ``clock``, and a brief one takes two seconds at most.
 ///
 /// The reader itself records each check that was stale or unread, so a step cannot drop that.
-struct CheckReader<Store: KeyValueStore>: Sendable {
-  let clock: Deadline
-  private let store: EncounterStore<Store>
+struct CheckReader: Sendable {
+  private let store: StoreContext
   private let home: Nation?
-  private let log: CheckGapLog = CheckGapLog()
+  private let log: GapLog
 
   /// - Parameter home: the nation that the operation writes to.
-  init(_ store: EncounterStore<Store>, home: Nation?, _ clock: Deadline) {
-    self.store = store
+  init(_ store: StoreContext, home: Nation?, _ clock: Deadline) {
+    log = GapLog(within: store.gaps)
+    self.store = store.within(clock).logging(to: log)
     self.home = home
-    self.clock = clock
   }
 
-  var gaps: [CheckGap] { log.gaps.withLock { $0 } }
+  var clock: Deadline { store.clock }
+  var gaps: [CheckGap] { log.checks }
 
   /// - Parameters:
   ///   - about: the resources that the warning `unchecked` would name.
-  ///   - body: reads from the store that it is given, which notices a failure even if `body` does not throw.
-  func read<Value: Sendable>(
-    _ check: Check, about: [String] = [], _ body: (EncounterStore<Store>, Deadline) async throws -> Value
-  ) async -> CheckResult<Value> {
-    let running: RunningCheck = RunningCheck(check, home: home)
-    var observed: EncounterStore<Store> = store.reportingDamage { [report = store.damageReport] row in
-      running.note(EncounterError(.damaged, row.warning))
-      report?(row)
-    }
-    observed.runningCheck = running
-    func record(_ cause: EncounterError) {
-      log.gaps.withLock { $0.append(CheckGap(check: check, cause: cause, about: about)) }
-    }
+  ///   - body: reads from the context that it is given, which logs a failure even if `body` does not throw.
+  func read<Value: Sendable>(_ check: Check, about: [String] = [], _ body: (StoreContext) async throws -> Value) async
+    -> CheckResult<Value>
+  {
+    var (labelled, gaps) = store.observed()
+    labelled.label = CheckLabel(home: home)
     do {
-      let value: Value = try await body(observed, check.isBrief ? Deadline(min(clock.rest / 2, .seconds(2))) : clock)
-      guard let cause = running.firstFailure else { return .found(value) }
-      record(cause)
+      let value = try await body(check.isBrief ? labelled.within(min(clock.rest / 2, .seconds(2))) : labelled)
+      guard let cause = gaps.causes.first(where: check.isAffected) else { return .found(value) }
+      log.note(CheckGap(check: check, cause: cause, about: about))
       return .stale(value, because: cause)
     } catch {
       let cause: EncounterError =
         error as? EncounterError ?? (error as? QuartetError).map(EncounterError.init(reading:))
         ?? EncounterError(.unavailable, "the read failed")
-      if check.isAffected(by: cause) { record(cause) }
+      if check.isAffected(by: cause) { log.note(CheckGap(check: check, cause: cause, about: about)) }
       return .unread(cause)
     }
   }
 
   /// Sends a further request, such as the second half of a change that spans two nations.
-  func write<Value, Failure>(_ body: (EncounterStore<Store>) async throws(Failure) -> Value) async throws(Failure)
+  func write<Value, Failure>(_ body: (StoreContext) async throws(Failure) -> Value) async throws(Failure)
     -> Value
   {
     try await body(store)
@@ -101,7 +94,13 @@ struct CheckReader<Store: KeyValueStore>: Sendable {
     try await store.perform(operation, as: request)
   }
 
-  /// See ``EncounterStore/isAway(_:before:)``.
+  /// See ``StoreContext/unlessFailed(_:)``.
+  @discardableResult
+  func unlessFailed<Value>(_ work: () async throws -> Value?) async -> Value? {
+    await store.unlessFailed(work)
+  }
+
+  /// See ``StoreContext/isAway(_:before:)``.
   func isAway(_ nation: Nation, before deadline: Interval? = nil) async -> Bool {
     await store.isAway(nation, before: deadline ?? clock.rest)
   }
@@ -111,42 +110,23 @@ extension Check {
   fileprivate func isAffected(by failure: EncounterError) -> Bool { failure.code != .unauthorised || ownCodes.isEmpty }
 }
 
-private final class CheckGapLog: Sendable {
-  let gaps: Mutex<[CheckGap]> = Mutex([])
+/// Marks a context as that of a check. It may not write, and ``StoreContext/send(_:to:within:isWatched:_:)`` applies the
+/// policy of ``CheckReader`` to its reads.
+struct CheckLabel: Sendable {
+  static let patience: Interval = .seconds(1)
+
+  /// The nation that the operation writes to.
+  let home: Nation?
 }
 
-/// Applies the policy of ``CheckReader`` to each read of one check. ``EncryptedKeyspace`` calls it.
-final class RunningCheck: Sendable {
-  private let check: Check
-  private let home: Nation?
-  private let failure: Mutex<EncounterError?> = Mutex(nil)
-
-  fileprivate init(_ check: Check, home: Nation?) {
-    self.check = check
-    self.home = home
-  }
-
-  fileprivate var firstFailure: EncounterError? { failure.withLock { $0 } }
-
-  func isAbroad(_ nation: Nation) -> Bool { nation != home }
-
-  func limit(_ options: ReadOptions, for nation: Nation) -> ReadOptions {
-    guard isAbroad(nation) else { return options }
-    var limited: ReadOptions = options
-    limited.timeout = min(options.timeout ?? .seconds(1), .seconds(1))
-    return limited
-  }
-
-  func note(_ error: QuartetError, of nation: Nation) {
-    guard error.code != .cancelled else { return }
-    if error.code == .unauthorised { note(EncounterError(reading: error)) } else { noteAbsence(of: nation) }
-  }
-
-  func noteAbsence(of nation: Nation) {
-    note(EncounterError(.unavailable, "'\(nation)' did not answer in time"))
-  }
-
-  fileprivate func note(_ error: EncounterError) {
-    if check.isAffected(by: error) { failure.withLock { $0 = $0 ?? error } }
+extension GapLog {
+  /// Why the logged reads are incomplete.
+  fileprivate var causes: [EncounterError] {
+    let silent = away.union([failure?.nation].compactMap(\.self))
+    return Nation.allCases.filter(silent.contains).map {
+      EncounterError(.unavailable, "'\($0)' did not answer in time")
+    }
+      + damaged.prefix(1).map { EncounterError(.damaged, $0.warning) }
+      + [refusal, denial].compactMap(\.self).map(EncounterError.init(reading:))
   }
 }

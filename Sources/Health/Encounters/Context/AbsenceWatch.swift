@@ -1,16 +1,16 @@
 package import QuartetBase
-package import QuartetClient
+import QuartetClient
 import QuartetModel
-package import QuartetWire
+import QuartetWire
 import Synchronization
 
-/// A partition detector for one query. It stops the query from waiting for a partitioned nation, by falling back to a
+/// A partition detector for one read. It stops the read from waiting for a partitioned nation, by falling back to a
 /// stale read from a single node.
 ///
 /// When a linearizable read is slow, a stale read is sent in parallel. If every reachable node's state is older than an
 /// election takes, no leader is reachable: the nation counts as "away", and the stale answer is used. If some node's
 /// state is recent, the stale answer is discarded and the original read continues.
-package final class AbsenceWatch: Sendable {
+package struct AbsenceWatch: Sendable {
   /// The maximum age of a stale answer.
   package static let staleAgeMax: Interval = .seconds(7 * 24 * 3_600)
   private static let lateAfter: Interval = .milliseconds(100)
@@ -22,7 +22,7 @@ package final class AbsenceWatch: Sendable {
   /// that sets a longer timeout is assumed to prefer waiting for current data.
   static let timeoutMax: Interval = .seconds(10)
 
-  private typealias Answer = StaleReply<ReadResult.Value>
+  typealias Answer = StaleReply<ReadResult.Value>
 
   private enum ReadRaceResult: Sendable {
     case fresh(Result<Answer, QuartetError>)
@@ -30,72 +30,67 @@ package final class AbsenceWatch: Sendable {
     case nothing
   }
 
-  private let hasSeenAbsence: Atomic<Bool> = Atomic(false)
-
+  private let store: any KeyValueStore
   private let recent: RecentContacts
+  private let options: ReadOptions
 
-  package init(_ recent: RecentContacts) { self.recent = recent }
+  init(_ store: any KeyValueStore, _ recent: RecentContacts, _ options: ReadOptions) {
+    self.store = store
+    self.recent = recent
+    self.options = options
+  }
 
-  /// True if any read has fallen back to stale data. The caller must then treat all results as possibly out of date.
-  package var isAway: Bool { hasSeenAbsence.load(ordering: .relaxed) }
-
-  package func read(_ query: ReadRequest.Query, from store: some KeyValueStore, options: ReadOptions)
-    async throws(QuartetError) -> StaleReply<ReadResult.Value>
-  {
-    let bound = StaleBound(maxAge: Self.staleAgeMax)
-    if isAway { return try await store.readStale(query, within: bound, options: options) }
+  /// - Parameter isAway: true if the caller has already found the nation to be partitioned.
+  func read(_ query: ReadRequest.Query, isAway: Bool) async throws(QuartetError) -> (Answer, isAway: Bool) {
+    if isAway { return (try await stale(query, maxAge: Self.staleAgeMax, options).get(), true) }
     let prefersToWait: Bool = options.timeout.map { $0 > Self.timeoutMax } == true
-    guard !prefersToWait, recent.finding(of: store.name) != .heard else {
-      return try await Self.fresh(query, store, options).get()
-    }
-    let result = await withTaskGroup(of: ReadRaceResult.self, returning: Result<Answer, QuartetError>.self) { group in
-      group.addTask { .fresh(await Self.fresh(query, store, options)) }
-      group.addTask { await self.staleAnswerIfPartitioned(query, store, options).map(ReadRaceResult.old) ?? .nothing }
+    guard !prefersToWait, recent.finding(of: store.name) != .heard else { return (try await fresh(query).get(), false) }
+    let (result, isAway) = await withTaskGroup(of: ReadRaceResult.self) {
+      group -> (Result<Answer, QuartetError>, Bool) in
+      group.addTask { .fresh(await fresh(query)) }
+      group.addTask { await staleAnswerIfPartitioned(query).map(ReadRaceResult.old) ?? .nothing }
       defer { group.cancelAll() }
       while true {
         switch await group.next() {
         case .fresh(let result):
           if case .success = result { recent.note(.heard, of: store.name) }
-          return result
-        case .old(let answer):
-          hasSeenAbsence.store(true, ordering: .relaxed)
-          return .success(answer)
+          return (result, false)
+        case .old(let answer): return (.success(answer), true)
         case .nothing: continue
         case nil: preconditionFailure("the read itself has no result")
         }
       }
     }
-    return try result.get()
+    return (try result.get(), isAway)
   }
 
   /// Returns a stale answer if the keyspace appears to be partitioned, and nil otherwise.
-  private func staleAnswerIfPartitioned(_ query: ReadRequest.Query, _ store: some KeyValueStore, _ options: ReadOptions)
-    async
-    -> Answer?
-  {
+  private func staleAnswerIfPartitioned(_ query: ReadRequest.Query) async -> Answer? {
     let isKnown = recent.finding(of: store.name) == .away
     if !isKnown, (try? await Swift.Task.sleep(nanoseconds: UInt64(Self.lateAfter.nanoseconds))) == nil { return nil }
-    guard
-      let answer = try? await store.readStale(query, within: StaleBound(maxAge: Self.staleAgeMax), options: options),
-      answer.age > Self.awayAfter
+    guard case .success(let answer) = await stale(query, maxAge: Self.staleAgeMax, options), answer.age > Self.awayAfter
     else { return nil }
     if isKnown { return answer }
     // Perhaps only the node that answered is isolated, so check whether any node has a recent state.
-    let young = try? await store.readStale(
-      query, within: StaleBound(maxAge: Self.awayAfter), options: ReadOptions(timeout: Self.othersPatience))
-    guard young == nil, !Swift.Task.isCancelled else { return nil }
+    guard case .failure = await stale(query, maxAge: Self.awayAfter, ReadOptions(timeout: Self.othersPatience)),
+      !Swift.Task.isCancelled
+    else { return nil }
     recent.note(.away, of: store.name)
     return answer
   }
 
-  private static func fresh(_ query: ReadRequest.Query, _ store: some KeyValueStore, _ options: ReadOptions) async
+  func fresh(_ query: ReadRequest.Query) async -> Result<Answer, QuartetError> {
+    await outcome { () async throws(QuartetError) in
+      let reply = try await store.read(query, options: options)
+      return StaleReply(reply.value, origin: reply.origin, age: .zero)
+    }
+  }
+
+  private func stale(_ query: ReadRequest.Query, maxAge: Interval, _ options: ReadOptions) async
     -> Result<Answer, QuartetError>
   {
-    do {
-      let reply = try await store.read(query, options: options)
-      return .success(StaleReply(reply.value, origin: reply.origin, age: .zero))
-    } catch {
-      return .failure(error)
+    await outcome { () async throws(QuartetError) in
+      try await store.readStale(query, within: StaleBound(maxAge: maxAge), options: options)
     }
   }
 }
@@ -104,7 +99,7 @@ package final class AbsenceWatch: Sendable {
 ///
 /// An operation makes several reads, and should wait only once to detect a partition. Detection is skipped for a nation
 /// that has just answered, so it costs a busy client nothing.
-package final class RecentContacts: Sendable {
+final class RecentContacts: Sendable {
   enum KeyspaceReachability {
     case heard, away
   }
@@ -120,22 +115,21 @@ package final class RecentContacts: Sendable {
   }
 }
 
-extension EncounterStore {
+extension StoreContext {
   /// Runs a query against a nation. If the nation is partitioned, the value comes from stale reads and `isAway` is
   /// true. There is no such fallback if the timeout exceeds `timeoutMax`, the nation has just answered, or
   /// `watchesAbsence` is off.
   func unlessAway<Value>(
-    _ nation: Nation, _ question: (EncryptedKeyspace<Store>) async throws(QuartetError) -> Value
+    _ nation: Nation, _ question: (EncryptedKeyspace) async throws(QuartetError) -> Value
   ) async throws(QuartetError) -> (value: Value, isAway: Bool) {
-    let keyspace = watchedStore(of: nation)
-    return (try await question(keyspace), keyspace.absence?.isAway ?? false)
+    let log = GapLog(within: gaps)
+    return (try await question(logging(to: log).watchedStore(of: nation)), log.isAway(nation))
   }
 
-  /// Returns a keyspace that falls back to stale reads during a partition. Check its `absence` afterwards to see
-  /// whether it did.
-  func watchedStore(of nation: Nation) -> EncryptedKeyspace<Store> {
+  /// Returns a keyspace that falls back to stale reads during a partition, and logs that.
+  func watchedStore(of nation: Nation) -> EncryptedKeyspace {
     var keyspace = store(of: nation)
-    keyspace.absence = watchesAbsence ? AbsenceWatch(contacts) : nil
+    keyspace.isWatched = true
     return keyspace
   }
 
@@ -144,16 +138,18 @@ extension EncounterStore {
   func isAway(_ nation: Nation, before deadline: Interval) async -> Bool {
     guard deadline <= AbsenceWatch.timeoutMax else { return false }
     let options = ReadOptions(timeout: min(deadline / 4, .milliseconds(500)))
-    let answer = try? await unlessAway(nation) { (store) async throws(QuartetError) in
-      try await store.get(Keys.indexKeys, options: options)
+    let answer = await outcome { () async throws(QuartetError) in
+      try await unlessAway(nation) { (store) async throws(QuartetError) in
+        try await store.get(Keys.indexKeys, options: options)
+      }.isAway
     }
-    return answer?.isAway ?? false
+    return answer == .success(true)
   }
 
   /// Queries all four keyspaces in parallel without waiting for partitioned nations. Those are listed in `silent`, with
   /// their stale results in `stale`.
   func everywhereInReach<Value: Sendable>(
-    _ question: @escaping @Sendable (EncryptedKeyspace<Store>) async throws(QuartetError) -> Value
+    _ question: @escaping @Sendable (EncryptedKeyspace) async throws(QuartetError) -> Value
   ) async throws(EncounterError) -> Answers<Value> {
     let all = try await inEachNation { (nation) async throws(QuartetError) in try await unlessAway(nation, question) }
     var answers = Answers<Value>(silent: all.silent)

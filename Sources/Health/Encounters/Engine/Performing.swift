@@ -1,114 +1,12 @@
-import Glibc
-public import QuartetBase
+import QuartetBase
 import QuartetModel
 import QuartetNetwork
-public import QuartetClient
+import QuartetClient
 import Synchronization
 
-/// What services work with: patients, encounters, dispatch, callbacks, bookings and prescriptions of four nations, over
-/// one keyspace each.
-///
-/// Everything that changes something is an ``EncounterOperation`` given to ``perform(_:as:)``. It has its effect once,
-/// however often, from wherever and whenever the same request is sent; an error says whether it was applied.
-/// A value: as many copies as there are tasks may use it at once.
-public struct EncounterStore<Store: KeyValueStore>: Sendable {
-  package let stores: [Store]
-  private let shared: SharedByCopies
-  /// See ``EncryptedKeyspace/keepsBadRows``.
-  var keepsBadRows = false
-  /// Whether a nation that is away may answer from an old state. It is false where all answers are old, or none may be.
-  package var watchesAbsence = true
-  let recent: RecentRows
-  private(set) var longRows: LongRows
-  var damageReport: (@Sendable (DamagedRow) -> Void)?
-  /// Set on the copy that ``CheckReader`` gives to a check.
-  var runningCheck: RunningCheck?
-
-  package var secrets: IndexKeys { shared.secrets.withLock { $0 } }
-  var clock: @Sendable () -> Instant { shared.clock }
-  var sealed: SealedKeyspaces { shared.sealed }
-  var times: ClusterTimes { shared.times }
-  package var contacts: RecentContacts { shared.contacts }
-  var knownQueues: KnownQueues { shared.knownQueues }
-
-  /// - Parameters:
-  ///   - secrets: the same for every process that works with the store, for ever.
-  ///   - clock: what requests must not be ahead of if a keyspace reports no cluster time; nil: this
-  ///     machine's.
-  ///   - keyspace: the store of each nation.
-  public init(secrets: IndexKeys, clock: (@Sendable () -> Instant)? = nil, keyspace: (Nation) -> Store) {
-    self.init(Nation.allCases.map(keyspace), SharedByCopies(secrets, clock: clock))
-  }
-
-  /// The same with the default keys. Without TLS, those are the public development keys. With TLS, they are the file that
-  /// `QUARTET_INDEX_KEYS` names, and requests fail if it names none.
-  public init(clock: (@Sendable () -> Instant)? = nil, keyspace: (Nation) -> Store) {
-    let stores = Nation.allCases.map(keyspace)
-    let usesTLS = stores.contains { ($0 as? Keyspace)?.usesTLS == true }
-    let name = getenv(IndexKeys.variable).map { String(cString: $0) }
-    self.init(stores, defaults: DefaultKeys(usesTLS: usesTLS, name: name), clock: clock)
-  }
-
-  init(_ stores: [Store], defaults: DefaultKeys, clock: (@Sendable () -> Instant)?) {
-    let secrets: IndexKeys = if case .named(let keys) = defaults { keys } else { .development }
-    self.init(stores, SharedByCopies(secrets, defaults: defaults, clock: clock))
-  }
-
-  private init(_ stores: [Store], _ shared: SharedByCopies) {
-    self.stores = stores
-    self.shared = shared
-    recent = RecentRows()
-    longRows = LongRows()
-  }
-
-  /// The same store over other keyspaces, which `wrap` makes of these.
-  package func over<Other: KeyValueStore>(_ wrap: (Nation, Store) -> Other) -> EncounterStore<Other> {
-    var other = EncounterStore<Other>(
-      Nation.allCases.map { wrap($0, rawStore(of: $0)) },
-      SharedByCopies(secrets, defaults: shared.defaults, clock: clock))
-    other.longRows = longRows
-    other.watchesAbsence = watchesAbsence
-    other.damageReport = damageReport
-    other.runningCheck = runningCheck
-    return other
-  }
-
-  /// The same, but it shares what this store remembers. So the other keyspaces must hold the same rows.
-  ///
-  /// - Parameter caller: decides only on rows that it has read or written itself.
-  package func sharing<Other: KeyValueStore>(_ keyspaces: [Other], as caller: Principal?) -> EncounterStore<Other> {
-    EncounterStore<Other>(keyspaces, sharingWith: self, as: caller)
-  }
-
-  /// A server calls this for each request, so it makes no memory that it would throw away.
-  private init(_ stores: [Store], sharingWith other: EncounterStore<some KeyValueStore>, as caller: Principal?) {
-    self.stores = stores
-    shared = other.shared
-    recent = other.recent.of(caller)
-    longRows = other.longRows
-    watchesAbsence = other.watchesAbsence
-    damageReport = other.damageReport
-  }
-
-  /// Returns a nation's keyspace with its values opened, as an export needs it. All operations go through this too.
-  public func store(of nation: Nation) -> EncryptedKeyspace<Store> {
-    EncryptedKeyspace(
-      store: rawStore(of: nation), nation: nation, cipher: shared.ciphers[Int(nation.rawValue) - 1], report: damageReport,
-      keepsBadRows: keepsBadRows, shared: shared,
-      absence: watchesAbsence && runningCheck?.isAbroad(nation) == true ? AbsenceWatch(contacts) : nil, check: runningCheck)
-  }
-
-  /// Gives all copies of this store further data keys. The other keys must stay as they are.
-  func replace(_ secrets: IndexKeys) { shared.replace(secrets) }
-
-  func rawStore(of nation: Nation) -> Store { stores[Int(nation.rawValue) - 1] }
-
-  /// Carries out an operation once.
-  ///
-  /// - Throws: ``EncounterError``. After `unknown`, and after anything else that may pass, the same request may be sent
-  ///   again: by this process or another, for ever.
+extension StoreContext {
   @discardableResult
-  public func perform<Work: EncounterOperation>(
+  package func perform<Work: EncounterOperation>(
     _ operation: Work, as request: Request
   ) async throws(EncounterError) -> Performed<Work.Result> {
     try await reporting(Work.name, in: operation.home) { () async throws(EncounterError) in
@@ -141,12 +39,12 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
         try await store.carryOut(operation, steps, as: request, refusing: refusal, before, reader)
       }
       await steps?.followUp(reader, request, &performed)
-      await copyDetails(after: &performed, request, clock)
+      await within(clock).copyDetails(after: &performed, request)
       performed.warnings.append(gaps: reader.gaps)
       performed.pendingSteps = []
       return performed
     } catch {
-      if let claim = error.takenClaim, await releaseIfCorrected(claim, timeout: clock.rest / 4) {
+      if let claim = error.takenClaim, await allowingEachRead(clock.rest / 4).releaseIfCorrected(claim) {
         return try await performUnreported(operation, as: request.within(clock))
       }
       var next = steps?.fallback(after: error, of: request.within(clock)).map { ($0.operation as? Work, $0.request) }
@@ -155,9 +53,9 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
         if error.outcome != .notApplied { retry.isNew = false }
         return try await performUnreported(lesser, as: retry)
       }
-      let error = await mentioningArchive(in: error, timeout: clock.rest / 4)
+      let error = await within(clock.rest / 4).mentioningArchive(in: error)
       guard let patient = steps?.recorded else { throw error.told(of: request) }
-      throw await explaining(error, of: patient, clock).told(of: request)
+      throw await within(clock).explaining(error, of: patient).told(of: request)
     }
   }
 
@@ -165,45 +63,39 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   private func fingerprintMismatch(in nation: Nation?, _ clock: Deadline) async throws(EncounterError) -> EncounterError? {
     guard let nation, !store(of: nation).cipher.hasOwnFingerprint else { return nil }
     // A client's first question for the time reads the fingerprint too.
-    _ = try await clusterTime(of: nation, timeout: clock.rest)
-    return store(of: nation).cipher.hasOwnFingerprint ? nil : try await sealMismatch(in: nation, timeout: clock.rest)
+    _ = try await within(clock).clusterTime(of: nation)
+    return store(of: nation).cipher.hasOwnFingerprint ? nil : try await within(clock).sealMismatch(in: nation)
   }
 
   /// - Parameter refusal: if set, the request gets this error, unless it is a repeat.
   private func carryOut<Work: EncounterOperation>(
     _ operation: Work, _ steps: (any StagedOperation)?, as request: Request, refusing refusal: EncounterError?,
-    _ before: CheckReader<Store>, _ reader: CheckReader<Store>
+    _ before: CheckReader, _ reader: CheckReader
   ) async throws(EncounterError) -> Performed<Work.Result> {
     let clock = reader.clock
     guard let home = operation.home else {
       throw .invalid("id", "the id does not say which nation stores the resource: look it up with 'EncounterStore.locate' first")
     }
     guard !request.id.isZero else { throw .invalid("request.id", "the request id is missing or invalid") }
-    var search = steps.map { steps in Swift.Task { await steps.advice(before) } }
-    defer { search?.cancel() }
+    async let advice = steps?.advice(before)
     var request = request
-    request.clusterTime = try await clusterTime(of: home, timeout: clock.rest)
+    request.clusterTime = try await within(clock).clusterTime(of: home)
     try requireHappened(request)
     var unrecorded = try await reader.checkNumbers(steps, request)
     var performance = Performance(operation, as: request, home: home, secrets: secrets, recent: recent)
     var demand = if let refusal { performance.refuseUnlessRepeat(refusal) } else { performance.start() }
-    var advice: (any Advice)?
+    var isAdvised = steps == nil
     var hasTriedToCommit = false
-    func awaitAdvice() async -> Bool {
-      guard let running = search.take() else { return false }
-      advice = await withTaskCancellationHandler { await running.value } onCancel: { running.cancel() }
-      return true
-    }
     while true {
       if case .done(let result) = demand {
         var performed = try result.get().noting(request)
-        _ = await awaitAdvice()
-        advice?.complete(&performed, about: performance.decided.patient)
+        await advice?.complete(&performed, about: performance.decided.patient)
         unrecorded += await steps?.accompany(performance.decided, isCommitted: true, reader) ?? []
         return performed.warning(performed.warnings + unrecorded)
       }
-      if performance.isAboutToCommit, await awaitAdvice() {
-        demand = performance.advised(advice, gaps: before.gaps)
+      if performance.isAboutToCommit, !isAdvised {
+        isAdvised = true
+        demand = performance.advised(await advice, gaps: before.gaps)
         continue
       }
       if performance.isAboutToCommit, !hasTriedToCommit {
@@ -242,7 +134,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   /// A call of tomorrow pushes those of this week out of the rows by which repeat callers are known.
   private func requireHappened(_ request: Request) throws(EncounterError) {
     if request.clusterTime != nil, !request.isFromPaper { return }
-    let ahead = request.at.seconds(since: request.clusterTime ?? clock())
+    let ahead = request.at.seconds(since: request.clusterTime ?? localTime())
     guard ahead > Request.aheadMax else { return }
     throw EncounterError(
       .aheadOfTime,
@@ -300,7 +192,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   ) async throws(QuartetError) -> [RowAnswer] {
     switch part.need {
     case .pinned:
-      let read = { (store: EncryptedKeyspace<Store>) async throws(QuartetError) in
+      let read = { (store: EncryptedKeyspace) async throws(QuartetError) in
         try await store.get(part.keys, asOf: revision, options: ReadOptions(timeout: left))
       }
       // Only a claim pins rows of another nation, and it never rests on an old answer.
@@ -320,7 +212,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
         }
       } catch {
         guard error.code != .unauthorised, error.code != .clusterReplaced else { throw error }
-        let stale = try? await store(of: part.nation).stale(maxAge: AbsenceWatch.staleAgeMax).get(part.keys, options: options)
+        let stale = await unlessFailed { try await store(of: part.nation).stale(maxAge: AbsenceWatch.staleAgeMax).get(part.keys, options: options) }
         return try Self.answers(to: part, fromStale: stale?.staleValue, orElse: error)
       }
       guard answer.isAway else { return answer.value.value.map { .row($0, at: answer.value.revision) } }
@@ -354,16 +246,6 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
 
 extension QuartetError {
   fileprivate var stopsRequest: Bool { [.unauthorised, .wrongDataKeys, .clusterReplaced, .cancelled].contains(code) }
-}
-
-extension EncounterStore where Store == Keyspace {
-  /// Over a connection to a cluster.
-  public init(_ client: QuartetClient, secrets: IndexKeys) {
-    self.init(secrets: secrets) { client.keyspace($0.description) }
-  }
-
-  /// The same with the default keys: see ``init(clock:keyspace:)``.
-  public init(_ client: QuartetClient) { self.init(keyspace: { client.keyspace($0.description) }) }
 }
 
 extension Request {
