@@ -61,7 +61,7 @@ struct PrescriptionItemMatcher: Sendable {
     } catch {
       throw .encounters(error)
     }
-    store = encounters.without(silent, lastKnown: silent)
+    store = encounters.readingStale(silent)
     timeout = options.timeout
   }
 
@@ -85,19 +85,21 @@ struct PrescriptionItemMatcher: Sendable {
   func complete(_ owner: PatientPrescriptionGroup, _ writer: ImportWriter) async throws(EncounterError)
     -> [ItemWarning]
   {
-    let items: [MatchableItem] = try await items(of: owner)
-    var given: [(number: PrescriptionItemNumber, dispense: ResourceID)] = []
+    let items = Dictionary(grouping: try await items(of: owner), by: \.number.value)
+    var given: [String: [(number: PrescriptionItemNumber, dispense: ResourceID)]] = [:]
     for one in try await filed(R4.MedicationDispense.type, owner) where Self.isHandedOut(one.json) {
-      given += PrescriptionItemNumber.all(inDispense: one.json).map { ($0, one.id) }
+      for number in PrescriptionItemNumber.all(inDispense: one.json) {
+        given[number.value, default: []].append((number, one.id))
+      }
     }
-    let notified: [PrescriptionItemNumber] = owner.mentions.filter { $0.mention.stage == nil }.flatMap(
-      \.mention.numbers)
+    let notified = Dictionary(
+      grouping: owner.mentions.filter { $0.mention.stage == nil }.flatMap(\.mention.numbers), by: \.value)
     var notes: [ItemWarning] = []
     var seen: Set<ResourceID> = []
     for (node, mention) in owner.mentions {
       func note(_ code: String, _ reason: String) { notes.append(ItemWarning(node: node, code: code, reason: reason)) }
       for number in mention.numbers {
-        let copies: [MatchableItem] = items.filter { $0.number.matches(number) }
+        let copies: [MatchableItem] = items[number.value, default: []].filter { $0.number.matches(number) }
         if copies.isEmpty, mention.stage == nil {
           note("noItem", "the patient has no prescription item with this dispense's item number yet")
         }
@@ -109,10 +111,12 @@ struct PrescriptionItemMatcher: Sendable {
               "\(about) was not stopped, although a copy with the same item number has ended: check whether to cancel it"
             )
           }
-          guard let dispense = given.first(where: { $0.number.matches(item.number) })?.dispense else { continue }
+          guard let dispense = given[number.value]?.first(where: { $0.number.matches(item.number) })?.dispense else {
+            continue
+          }
           if let issue = try await writer.mark(item.record, dispensedBy: dispense) {
             note(issue.code, issue.reason)
-          } else if !notified.contains(where: number.matches) {
+          } else if !notified[number.value, default: []].contains(where: number.matches) {
             note(
               "dispensed", "\(about) is open, but was already dispensed: see \(R4.MedicationDispense.type)/\(dispense)")
           }

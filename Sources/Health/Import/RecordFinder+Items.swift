@@ -50,15 +50,17 @@ extension RecordFinder {
       [try await matcher.items(of: part[0])]
     }
     let messages: Set<Int> = Set(catalogue.nodes.lazy.filter { $0.type == "MessageHeader" }.compactMap(\.bundle))
-    for (owner, items) in zip(itemOwners, stored) {
+    for (owner, all) in zip(itemOwners, stored) {
+      let items = Dictionary(grouping: all, by: \.number.value)
+      let mentions = Dictionary(grouping: owner.mentions.filter { $1.stage != nil }, by: \.mention.numbers[0].value)
       for (node, mention) in owner.mentions where mention.stage != nil {
         let one: ImportCatalogue.ResourceNode = catalogue.nodes[node]
         // Skip items that may come from a Quartet export. They are matched by id alone, so that an export imports
         // completely even if two items share a number.
         if ResourceID(one.id)?.isMadeHere == true || mention.hasID && one.bundle == nil && one.source == 0 { continue }
         let number: PrescriptionItemNumber = mention.numbers[0]
-        let copies: [Matcher.MatchableItem] = items.filter { $0.number.matches(number) }
-        let versions: [Int] = owner.mentions.filter { $1.stage != nil && $1.numbers[0].matches(number) }.map(\.node)
+        let copies: [Matcher.MatchableItem] = items[number.value, default: []].filter { $0.number.matches(number) }
+        let versions: [Int] = mentions[number.value, default: []].filter { $1.numbers[0].matches(number) }.map(\.node)
         if !copies.isEmpty { storedItems[node] = copies }
         catalogue.nodes[node].holder = versions.prefix { $0 != node }.last
         if copies.isEmpty, one.bundle.map(messages.contains) == true,

@@ -106,8 +106,11 @@ struct RoundTripTests {
       _ = try await server.create(Sample.patient("9434765919").with("identifier", nil))
       _ = try await server.send("GET", "Patient?identifier=9434765919")
     }
-    _ = try await everydayRequests(number: "9990000018", unit: "england/RX6/A1", through: servers)
-    let counts = try await everydayRequests(number: "9990000026", unit: "england/RX6/A2", through: servers)
+    // A service's first two tasks also record that it has a queue.
+    for (number, unit) in [("9990000018", "A1"), ("9990000034", "A2"), ("9990000042", "A3")] {
+      _ = try await everydayRequests(number: number, unit: "england/RX6/\(unit)", through: servers)
+    }
+    let counts = try await everydayRequests(number: "9990000026", unit: "england/RX6/A4", through: servers)
     #expect(counts.count == 16 && counts.values.allSatisfy { $0 > 0 })
     #expect(counts.values.reduce(0, +) <= limit, "\(counts.sorted { $0.key < $1.key }.map { "\($0) \($1)" })")
   }

@@ -2,7 +2,9 @@ import QuartetClient
 
 extension StoreContext {
   package func everything(of encounter: ResourceID) async throws(EncounterError) -> [StoredJSON] {
-    try await failingOnUnreportedCorruption { (store) async throws(EncounterError) in
+    let subjects: [Access.Subject] = encounter.home.map { [.encounter(encounter, near: $0)] } ?? []
+    return try await readingAhead(about: subjects, .wholeCall).failingOnUnreportedCorruption {
+      (store) async throws(EncounterError) in
       try await store.everything(of: encounter, without: [])
     }
   }

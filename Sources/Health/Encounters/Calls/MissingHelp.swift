@@ -62,8 +62,7 @@ extension CheckReader {
       let now: Instant = performed.clusterTime ?? request.at
       let result: CheckResult<TaskChains?> = await read(.help) { store in
         let search = HelpSearch(store: store, now: now)
-        let tasks: TaskChains = try await search.tasks(of: calls)
-        return try await search.finds(help, in: calls, tasks) ? tasks : nil
+        return try await search.tasksIfFound(help, in: calls)
       }
       guard case let tasks?? = result.value else { continue }
       performed.complete(.confirm(help, calls: named))
@@ -85,7 +84,7 @@ private struct HelpSearch {
     func isFollowed(by time: Instant?) -> Bool { time.orEarliest >= at.orEarliest }
   }
 
-  func tasks(of calls: [ResourceID]) async throws(EncounterError) -> TaskChains {
+  private func tasks(of calls: [ResourceID]) async throws(EncounterError) -> TaskChains {
     var tasks: [(id: ResourceID, resource: R4.Task)] = []
     for call in calls {
       tasks += try await store.tasks(of: call, in: call.home ?? .england).byID.map { ($0, $1) }
@@ -93,12 +92,15 @@ private struct HelpSearch {
     return TaskChains(tasks)
   }
 
-  func finds(_ help: PendingStep.Help, in calls: [ResourceID], _ tasks: TaskChains) async throws -> Bool {
+  /// Returns the calls' tasks if the help is found.
+  func tasksIfFound(_ help: PendingStep.Help, in calls: [ResourceID]) async throws -> TaskChains? {
+    async let reading = tasks(of: calls)
     let triage: LatestTriage = help == .clinician ? LatestTriage(rank: .max) : try await latestTriage(of: calls)
-    for (id, task) in tasks.byID where try await answers(task, id, help, triage) { return true }
-    guard help != .ambulance else { return false }
-    for call in calls where try await isPrescribed(in: call, since: triage.at) { return true }
-    return false
+    let tasks: TaskChains = try await reading
+    for (id, task) in tasks.byID where try await answers(task, id, help, triage) { return tasks }
+    guard help != .ambulance else { return nil }
+    for call in calls where try await isPrescribed(in: call, since: triage.at) { return tasks }
+    return nil
   }
 
   /// Returns the latest triage of the first call that has one.

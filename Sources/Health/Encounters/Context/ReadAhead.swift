@@ -14,8 +14,10 @@ extension StoreContext {
   package func readingAhead(about subjects: [Access.Subject], _ extent: ReadAhead.Extent = .identity) async
     -> StoreContext
   {
-    await readingAhead(extent) { plan in
-      for subject in subjects.prefix(ReadAhead.subjectsMax) {
+    let subjects = subjects.prefix(ReadAhead.subjectsMax).filter { cache?.hasReadAhead($0) != true }
+    guard !subjects.isEmpty else { return self }
+    return await readingAhead(extent) { plan in
+      for subject in subjects {
         switch subject {
         case .patient(let id, let near): plan.add(patient: id, near: near)
         case .encounter(let id, let near): plan.add(call: id, near: near, isSubject: true)
@@ -60,6 +62,7 @@ extension StoreContext {
         }
       }
     }
+    store.cache?.noteReadAhead(plan.subjects)
     return store
   }
 }
@@ -94,7 +97,7 @@ package struct ReadAhead {
   private var seenKeys: Set<RowAddress> = []
   private var seenRanges: Set<KeyRange> = []
   /// The patients and calls whose references are followed.
-  private var subjects: Set<ResourceID> = []
+  private(set) var subjects: Set<ResourceID> = []
   private var calls: Set<ResourceID> = []
   private var isNumberSought: Bool = false
 
@@ -102,7 +105,9 @@ package struct ReadAhead {
     self.extent = extent
     self.secrets = secrets
     self.now = now
-    for nation in Nation.allCases { add([Keys.indexKeys, Keys.fullyIndexed], type: "", of: nation) }
+    for nation in Nation.allCases {
+      add([Keys.indexKeys, Keys.fullyIndexed, Keys.archiveHorizon], type: "", of: nation)
+    }
   }
 
   mutating func takeRound(in nations: Set<Nation>) -> [Read] {

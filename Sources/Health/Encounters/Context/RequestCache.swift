@@ -26,6 +26,8 @@ final class RequestCache: Sendable {
 
   private let state: Mutex<(nations: [Answers], bytes: Int)> = Mutex((Nation.allCases.map { _ in Answers() }, 0))
 
+  private let readAhead: Mutex<Set<ResourceID>> = Mutex([])
+
   func answer(_ query: ReadRequest.Query, of nation: Nation) -> StoreContext.Answer? {
     state.withLock { state in
       switch query {
@@ -63,6 +65,15 @@ final class RequestCache: Sendable {
       for (key, row) in zip(keys, rows) { state.nations[place].rows[key] = (row, answer.origin) }
       state.bytes += (keys.count + 1) * Self.entryBytes
       for row in found.items { state.bytes += Self.entryBytes + (row.value?.bytes.count ?? 0) }
+    }
+  }
+
+  func noteReadAhead(_ subjects: Set<ResourceID>) { readAhead.withLock { $0.formUnion(subjects) } }
+
+  func hasReadAhead(_ subject: Access.Subject) -> Bool {
+    switch subject {
+    case .patient(let id, _), .encounter(let id, _): readAhead.withLock { $0.contains(id) }
+    case .everybody: true
     }
   }
 

@@ -280,9 +280,15 @@ extension DecisionView {
     removed: [(entry: IndexEntry, owner: String)], added: [(entry: IndexEntry, owner: String)]
   ) throws(DecisionStop) {
     try need((removed + added).flatMap { $0.entry.read(by: $0.owner, home: home) })
+    // Many entries can be of one row, such as the items of a prescription, so such a row is parsed and written once.
+    var lists: [Key: SharedRow] = [:]
+    for (entry, _) in removed + added where lists[entry.key] == nil {
+      if case .shared(_, .whole) = entry.place { lists[entry.key] = try sharedRow(from: row(entry.key)) }
+    }
     for (entry, owner) in removed {
       switch entry.place {
       case .own: put(entry.key, nil)
+      case .shared(let shared, .whole): lists[entry.key]?.remove(shared.id)
       case .shared(let shared, let kind):
         var row = try sharedRow(entry.key, for: shared, kind)
         row.remove(shared.id)
@@ -295,6 +301,7 @@ extension DecisionView {
     for (entry, owner) in added {
       switch entry.place {
       case .own(let value): put(entry.key, value.serialized())
+      case .shared(let shared, .whole): lists[entry.key]?.set(shared, .whole)
       case .shared(let shared, let kind):
         var row = try sharedRow(entry.key, for: shared, kind)
         row.set(shared, kind)
@@ -303,6 +310,7 @@ extension DecisionView {
       case .claim(let nation, let rule, let owner): try claim(entry.key, nation, rule, owner)
       }
     }
+    for (key, list) in lists { put(key, list.bytes) }
   }
 
   func sharedRow(from bytes: [UInt8]?) throws(DecisionStop) -> SharedRow {

@@ -210,6 +210,8 @@ extension StoreContext {
     guard let old = try await reader.patient(duplicate), let new = try await reader.patient(survivor) else {
       return left("one of them was not found")
     }
+    // The last link of a chain completes it. Following the chain from each link would take quadratic time.
+    if old.resource.replacedBy == survivor, new.resource.replacedBy != nil { return [] }
     let (from, to) = (try await reader.person(of: old), try await reader.person(of: new))
     let doubt = EncounterWarning(ifTwoPeople: old.resource, new.resource, about: [duplicate, survivor])
     guard from.key != to.key else {

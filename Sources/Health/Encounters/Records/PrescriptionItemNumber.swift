@@ -9,7 +9,8 @@ import QuartetModel
 package struct PrescriptionItemNumber: Hashable, Sendable {
   private static let system: String = "https://fhir.nhs.uk/Id/prescription-order-item-number"
 
-  private let value: String
+  /// The item number by itself. Numbers that match have the same value.
+  package let value: String
   private let prescription: String?
 
   private init?(_ identifiers: JSONValue?, prescription: String?) {

@@ -87,20 +87,31 @@ extension StoreContext {
   package func history(_ type: String, _ id: ResourceID) async throws(EncounterError) -> [VersionNote] {
     let id = try await locate(type, id)
     guard let nation = id.home else { throw .notFound(type, id) }
-    let store = store(of: nation)
-    let head = try await reading { () async throws(QuartetError) in
-      try await store.get(Keys.head(type, id), options: clock.reading)
+    // Earlier versions never change, so they are read beside the current one, and again only if one is missing.
+    async let early = outcome { () async throws(EncounterError) in try await earlierHeads(type, id, of: nation) }
+    let reply = await outcome { () async throws(QuartetError) in
+      try await store(of: nation).get(Keys.head(type, id), options: clock.reading)
     }
+    let earlier = await early
+    let head = try reply.mapError(EncounterError.init(reading:)).get()
     guard let row = head.value?.value else { throw .notFound(type, id) }
     guard let current = ResourceHead(row.bytes) else { throw .unreadable(type, id, row: Keys.head(type, id)) }
-    var heads: [ResourceHead] = []
-    try await scan(Keys.oldHeads(type, id), of: nation, asOf: head.revision) { item in
-      guard let head = item.value.flatMap({ ResourceHead($0.bytes) }) else { return reportDamage(item.key, of: nation) }
-      heads.append(head)
-    }
+    var heads: [ResourceHead] = try earlier.get().filter { $0.version < current.version }
+    if heads.count + 1 != current.version { heads = try await earlierHeads(type, id, of: nation, asOf: head.revision) }
     return (heads + [current]).reversed().map {
       VersionNote(version: $0.version, at: $0.at, request: $0.request, chain: $0.chain)
     }
+  }
+
+  private func earlierHeads(_ type: String, _ id: ResourceID, of nation: Nation, asOf revision: Revision = .zero)
+    async throws(EncounterError) -> [ResourceHead]
+  {
+    var heads: [ResourceHead] = []
+    try await scan(Keys.oldHeads(type, id), of: nation, asOf: revision) { item in
+      guard let head = item.value.flatMap({ ResourceHead($0.bytes) }) else { return reportDamage(item.key, of: nation) }
+      heads.append(head)
+    }
+    return heads
   }
 
   package func locate(_ type: String, _ id: ResourceID, near nation: Nation? = nil) async throws(EncounterError) -> ResourceID {

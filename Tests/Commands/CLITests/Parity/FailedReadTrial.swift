@@ -81,14 +81,21 @@ struct FailedReadTrial {
   }
 
   /// Runs `query` on a new client. Returns its answer or its error's code, and the number of its reads.
-  private func run<Answer>(failing read: Int?, _ query: (Store) async throws -> Answer) async throws
+  /// - Parameter stays: whether the nation of the failed read also fails all later ones. One failure alone may only
+  ///   hit a read ahead, which the query then repeats.
+  private func run<Answer>(failing read: Int?, stays: Bool = false, _ query: (Store) async throws -> Answer)
+    async throws
     -> (answer: Result<Answer, EncounterError>, reads: Int)
   {
     let count = Counter()
     for nation in nations {
+      let failures = Counter()
       nation.intercept { call in
         guard case .read = call else { return .normal }
-        return count.value.add(1, ordering: .relaxed).oldValue == read ? .refused : .normal
+        let isChosen = count.value.add(1, ordering: .relaxed).oldValue == read
+        guard isChosen || stays && failures.value.load(ordering: .relaxed) > 0 else { return .normal }
+        failures.value.add(1, ordering: .relaxed)
+        return .refused
       }
     }
     defer { for nation in nations { nation.intercept(nil) } }
@@ -110,7 +117,7 @@ struct FailedReadTrial {
     // A long query has about six of its reads failed, and successive seeds choose the others in turn.
     let step = reads / 6 + 1
     for read in stride(from: Int(seed % UInt64(step)), to: reads, by: step) {
-      let answer = try await run(failing: read, query).answer
+      let answer = try await run(failing: read, stays: random.below(2) == 0, query).answer
       switch (whole, answer) {
       case (_, .failure(let error)) where error.isRetryable: continue
       case (.failure(let expected), .failure(let error)) where expected.code == error.code: continue

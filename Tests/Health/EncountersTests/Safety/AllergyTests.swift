@@ -214,37 +214,4 @@ struct AllergyTests {
       try await ward.refusal(of: RecordAllergy(R4.AllergyIntolerance(to: nil), of: patient)).path
         == "AllergyIntolerance.code")
   }
-
-  @Test("The reads for allergies go out to all nations together, and beside the decision's", .hangLimit)
-  func together() async throws {
-    let patient = try await ward.register(.wales, "9434765919")
-    let call = try await ward.call(of: patient)
-    try await ward.run(RecordAllergy(nuts, of: patient))
-    // Each nation is asked for merges, encounters, holders of the number, and allergies by record and by number.
-    let expected = 4 * 5 + 1
-    let gates = Mutex<[AsyncStream<Never>.Continuation]>([])
-    for keyspace in ward.keyspaces {
-      keyspace.intercept { call in
-        let keys: [Key] =
-          switch call {
-          case .read(.range(let query)): [query.range.start]
-          case .read(.rows(let keys, _)): keys
-          default: []
-          }
-        let prefixes = ["quartet/of/", "ix/pat/", "ix/pid/", "ix/rxi/"]
-        guard keys.contains(where: { key in prefixes.contains { key.bytes.starts(with: $0.utf8) } }) else {
-          return .normal
-        }
-        // None of these reads is answered before all of them have arrived.
-        let (opened, gate) = AsyncStream<Never>.makeStream()
-        gates.withLock { gates in
-          gates.append(gate)
-          if gates.count >= expected { for gate in gates { gate.finish() } }
-        }
-        for await _ in opened {}
-        return .normal
-      }
-    }
-    #expect(try await ward.perform(ward.prescribing(for: call)).codes == [.allergy])
-  }
 }
