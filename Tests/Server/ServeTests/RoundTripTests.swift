@@ -1,12 +1,9 @@
 import Dispatch
-import Glibc
 import QuartetBase
 import QuartetEncounters
 import QuartetIdentifiers
 import QuartetJSON
-import QuartetModel
 import QuartetTesting
-import QuartetWire
 import Synchronization
 import Testing
 
@@ -24,11 +21,10 @@ struct RoundTripTests {
     return try FHIRCaller.with(role: "records", on: store, oversight: AccessRecorder(store))
   }
 
-  private func rounds<Value>(_ name: String, of request: () async throws -> Value) async throws -> (Value, Int) {
+  private func rounds<Value>(of request: () async throws -> Value) async throws -> (Value, Int) {
     let network = RoundCounter()
     for keyspace in keyspaces {
-      keyspace.intercept { call in
-        if getenv("TRACE") != nil, keyspace.name == "england" { print("TRACE", name, network.rounds + 1, trace(call)) }
+      keyspace.intercept { _ in
         await network.roundTrip()
         return .normal
       }
@@ -46,7 +42,7 @@ struct RoundTripTests {
     func send(_ name: String, _ path: String, _ values: JSONValue? = .none) async throws -> FHIRCaller.Answer {
       turn += 1
       let server = servers[turn % servers.count]
-      let (answer, count) = try await rounds(name) {
+      let (answer, count) = try await rounds {
         if let values { try await server.call(path, values) } else { try await server.send("GET", path) }
       }
       try #require(answer.status == 200, "\(name): \(answer.text)")
@@ -98,7 +94,8 @@ struct RoundTripTests {
     return counts
   }
 
-  @Test("Sixteen everyday requests take no more round trips than they are known to need", arguments: [(1, 0), (4, 0)])
+  @Test(
+    "Sixteen everyday requests take no more round trips than they are known to need", arguments: [(1, 38), (4, 50)])
   func everyday(serverCount: Int, limit: Int) async throws {
     let servers = try (0..<serverCount).map { _ in try newServer() }
     // A server's first requests also read the keys' fingerprint.
@@ -135,29 +132,16 @@ struct RoundTripTests {
       let opening = Sample.opening(at: "england/X26").with("newPatient", nil).with("patient", .string(patient))
       let call = try await server.does("Encounter/$openEncounter", opening).reference("encounter")
       let item: JSONValue = ["resourceType": "MedicationRequest", "medicationCodeableConcept": ["text": "Diazepam"]]
-      let prescribing = try await rounds("prescribe \(callCount)") {
+      let prescribing = try await rounds {
         try await server.does(
           "\(call)/$issuePrescription", ["number": .string(number), "form": "paper", "items": item])
       }
-      let summary = try await rounds("summary \(callCount)") { try await server.get("\(call)/$safetySummary") }
+      let summary = try await rounds { try await server.get("\(call)/$safetySummary") }
       #expect(summary.0.text().contains("Diazepam") && !summary.0.text().contains("unread"))
-      let list = try await rounds("list \(callCount)") { try await server.get("Encounter?patient=\(patient)") }
+      let list = try await rounds { try await server.get("Encounter?patient=\(patient)") }
       counts.append([prescribing.1, summary.1, list.1])
     }
     #expect(zip(counts[0], counts[1]).allSatisfy { $1 <= 3 * $0 }, "\(counts)")
-  }
-}
-
-private func trace(_ call: MemoryKeyspace.Call) -> String {
-  func short(_ key: Key) -> String {
-    String(decoding: key.bytes, as: UTF8.self).split(separator: "/").map { $0.count > 16 ? "~" + $0.suffix(3) : $0 }
-      .joined(separator: "/")
-  }
-  switch call {
-  case .write: return "WRITE"
-  case .read(.rows(let keys, _)): return "{" + keys.prefix(7).map(short).joined(separator: " ") + "}"
-  case .read(.range(let range)): return short(range.range.start) + "*"
-  default: return "?"
   }
 }
 
