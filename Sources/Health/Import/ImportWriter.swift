@@ -178,3 +178,11 @@ extension ImportOptions {
     }
   }
 }
+
+extension ImportWriter.Batch {
+  /// The prescription number that more than a quarter of a full batch has, if there is one.
+  var mainPrescription: String? {
+    let numbers = items.compactMap { $0.json?["groupIdentifier"]?["value"]?.string }
+    return Dictionary(grouping: numbers, by: \.self).first { $1.count > max(items.count / 4, 4) }?.key
+  }
+}

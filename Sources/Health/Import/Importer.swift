@@ -33,7 +33,8 @@ public struct Importer {
   private var trail = ImportCheckpointTracker()
   private var filling: [BatchKey: Writer.Batch] = [:]
   private var batches = 0
-  private var underWay = 0
+  /// The batches that are being stored, by number, each with the prescription that fills much of it.
+  private var underWay: [Int: String?] = [:]
   private var salt = Identifier.zero
   private var markKey = Key("")
   private var run = Identifier.zero
@@ -515,9 +516,13 @@ public struct Importer {
 
   private mutating func send(_ place: BatchKey, _ group: inout Group) async throws(ImportError) {
     guard let batch = filling.removeValue(forKey: place) else { return }
-    while underWay >= options.inFlightMax, let done = await group.next() { handleBatchResult(done) }
+    // The items of one prescription share an index row, so their batches would only make each other retry.
+    let prescription = batch.mainPrescription
+    while underWay.count >= options.inFlightMax || prescription != nil && underWay.values.contains(prescription),
+      let done = await group.next()
+    { handleBatchResult(done) }
     if let failure { throw failure }
-    underWay += 1
+    underWay.updateValue(prescription, forKey: batch.number)
     let writer = writer
     group.addTask { await writer.store(batch) }
   }
@@ -533,7 +538,7 @@ public struct Importer {
   }
 
   private mutating func handleBatchResult(_ done: Writer.BatchWriteResult) {
-    underWay -= 1
+    underWay[done.batch.number] = nil
     if let error = done.failure {
       // Leave the failed batch open, so that no checkpoint passes it and the next run retries it.
       if failure == nil { failure = .encounters(error) }

@@ -52,9 +52,11 @@ extension EncounterDesk {
   func warnIfNotRebuilt(_ missing: String) async {
     do {
       for nation in try await store.within(.seconds(1)).nationsToRebuild() {
+        gaps.noteOmission()
         console.say("In \(nation), \(missing): run 'quartet encounters rebuild'")
       }
     } catch {
+      gaps.noteOmission()
       console.warn("it is not known whether the indexes are complete, so \(missing): \(error.message)")
     }
   }
@@ -81,7 +83,9 @@ extension CommandFailure {
     var failure = self
     if command.options.contains(where: { $0.name == "--request-id" }) {
       failure.message += ". If the outage continues, use paper records, and enter them later with --at"
-    } else if command.options.contains(where: { $0.name == "--max-age" }), exit == .unavailable {
+    } else if command.options.contains(where: { $0.name == "--max-age" }), exit == .unavailable,
+      !invocation.has("--changed")
+    {
       failure.message +=
         invocation.has("--max-age")
         ? "; try a greater --max-age" : "; without a majority, --max-age TIME allows a stale read from one node"

@@ -87,7 +87,7 @@ extension OrderColumns {
 extension EncounterDesk {
   /// Reads the prescription items or appointments of a list, and queues access log entries for their patients.
   func orders(_ type: String, _ ids: [ResourceID]) async throws -> [ListedOrder] {
-    let orders = try await store.within(try invocation.timeout()).orders(type, ids)
+    let orders = try await store.allowingEachRead(invocation.timeout()).orders(type, ids)
     try noteList()
     for patient in Set(
       orders.compactMap(\.patientID) + orders.flatMap { $0.allergies.map(\.record) + $0.flags.map(\.record) })

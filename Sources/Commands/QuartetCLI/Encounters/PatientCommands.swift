@@ -138,6 +138,7 @@ extension EncounterDesk {
 
   fileprivate func print(_ found: PatientsFound) throws(CommandFailure) -> ExitCode {
     for match in found.patients { try noteAccess(to: match.patient) }
+    if !found.silent.isEmpty { gaps.noteOmission() }
     if invocation.isJSON {
       console.json([
         "patients": .array(

@@ -8,7 +8,7 @@ enum SafetyCommands {
     Shows what is recorded in all four nations: allergies, alerts, and the medicines and calls of the last 90 days. It \
     makes no clinical judgement, and an empty section means only that nothing is recorded. \
     Unreadable sections are marked. \
-    Exit code 75: the allergies could not be read.
+    Exit code 75: a section could not be read.
     """
 
   static let ofEncounter: DeskCommand = DeskCommand(
@@ -38,7 +38,7 @@ extension EncounterDesk {
     } else {
       for line in summary.lines { console.line(line) }
     }
-    return summary.gaps.contains { $0.part == .allergies } ? .partly : .ok
+    return summary.gaps.isEmpty ? .ok : .partly
   }
 }
 
@@ -51,7 +51,7 @@ extension SafetySummary {
     let status: [String] = [.active, .possible, .unread].contains(allergyStatus) ? [] : [allergyStatus.text]
     let scene: [String] = danger.map { ["UNSAFE SCENE (\($0))"] } ?? []
     var lines: [String] = ["Patient \(patient?.text ?? EncounterDesk.unknown)"]
-    lines += possibleRecords.map { "Patient/\($0) may be the same person. Only its active allergies are shown" }
+    lines += possibleRecords.map { "Patient/\($0) may be the same person. Its active allergies are shown as possible" }
     lines += section("Allergies", .allergies, status + allergies.map(\.line))
     lines += section("Alerts", .alerts, scene + alerts.map(\.name) + flags.map(\.text))
     lines += section(

@@ -90,7 +90,7 @@ extension StoreContext {
 
   /// Resolves a subject to the ids of its stored Patient records. Each id includes its home nation.
   /// - Parameter inspect: is given the subject's call, if it is one.
-  private func records(of subject: Access.Subject, inspect: (R4.Encounter) -> Void = { _ in })
+  func records(of subject: Access.Subject, inspect: (R4.Encounter) -> Void = { _ in })
     async throws(EncounterError) -> [ResourceID]
   {
     var reader = RecordReader(self)

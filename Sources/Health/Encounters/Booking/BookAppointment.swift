@@ -94,16 +94,30 @@ public struct BookAppointment: EncounterOperation {
 }
 
 extension BookAppointment: StagedOperation {
-  /// Warns if the call already has a booking. Only the slot's nation is searched, so that an outage elsewhere cannot
-  /// delay the booking.
   func advice(_ reader: CheckReader) async -> (any Advice)? {
-    guard let home, let call = encounter ?? appointment.encounter else { return nil }
+    async let deaths = warningsOfDeath(reader)
+    let warnings: [EncounterWarning] = await warningsOfOtherBookings(reader) + deaths
+    return warnings.isEmpty ? nil : warnings
+  }
+
+  /// Warns of a death on another record of the patient. The decision reads only the patient's own.
+  private func warningsOfDeath(_ reader: CheckReader) async -> [EncounterWarning] {
+    guard let home else { return [] }
+    let call: Access.Subject? = (encounter ?? appointment.encounter).map { .encounter($0, near: home) }
+    guard let subject = call ?? patient.map({ .patient($0, near: home) }) else { return [] }
+    let found = await reader.read(.deathElsewhere) { await $0.alertsElsewhere(of: subject) }
+    return found.value?.warnings.filter { $0.code == .deceased } ?? []
+  }
+
+  /// Warns if the call already has a booking. Only the slot's nation is searched.
+  private func warningsOfOtherBookings(_ reader: CheckReader) async -> [EncounterWarning] {
+    guard let home, let call = encounter ?? appointment.encounter else { return [] }
     let others = await reader.read(.otherBookings) {
       try await $0.resources(R4.Appointment.self, of: call, in: home)
     }
     let about = (others.value ?? []).filter { $0.resource.status == .booked }.map { "\(R4.Appointment.type)/\($0.id)" }
     let text = "the call has another booking: cancel the other booking unless both are needed"
-    return about.isEmpty ? nil : [EncounterWarning(.orderStands, text, about: about)]
+    return about.isEmpty ? [] : [EncounterWarning(.orderStands, text, about: about)]
   }
 }
 
@@ -256,4 +270,10 @@ extension IndexEntries {
 extension Check {
   static let otherBookings: Check = Check(
     subject: "the call's other bookings", advice: "ask whether the patient is booked already")
+}
+
+extension Check {
+  static let deathElsewhere: Check = Check(
+    subject: "a death on another record of the patient", advice: "confirm the patient's identity", isBrief: true,
+    ownCodes: [.deceased, .unchecked])
 }

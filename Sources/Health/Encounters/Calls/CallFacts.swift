@@ -89,6 +89,9 @@ extension R4.Encounter {
     json.setExtension(Self.callerURL, "valueId", .string(id.text))
   }
 
+  /// Whether the call can be given its duplicates' patients. A closed call can, because its summary is still read.
+  var takesDuplicatePatients: Bool { status?.isTerminal == false || status == .finished && archiveFile == nil }
+
   mutating func addDuplicatePatient(_ id: ResourceID) {
     guard !duplicatePatients.contains(id) else { return }
     let added: JSONValue = ["url": .string(Self.duplicatePatientURL), "valueId": .string(id.text)]

@@ -36,14 +36,17 @@ extension StoreContext {
   package func addresses(of calls: [ResourceID: R4.Encounter], in home: Nation) async -> [ResourceID:
     String]
   {
+    // The first step leaves time for the second, so that a long list gains some addresses with each attempt.
+    let store = within(timeout * 2 / 3)
     let places: [ResourceID: [ResourceID]] = await Set(calls.keys).results { id in
-      guard let requests = await unlessFailed({ try await resources(R4.ServiceRequest.self, of: id, in: home) }) else {
+      guard let requests = await unlessFailed({ try await store.resources(R4.ServiceRequest.self, of: id, in: home) })
+      else {
         return nil
       }
       return [calls[id]?.latestPlace(among: requests.map(\.resource.json))].compactMap(\.self)
     }
     let found = await unlessFailed {
-      try await within(timeout).bodies(R4.Location.type, places.values.flatMap(\.self), near: home)
+      try await bodies(R4.Location.type, places.values.flatMap(\.self), near: home)
     }
     return places.compactMapValues { $0.isEmpty ? "" : found?[$0[0]].map { $0.placeText ?? "" } }
   }

@@ -153,10 +153,14 @@ struct MergeDuplicateCall: EncounterOperation {
       && other?.call.patient == loaded.resource.patient
     var isNoted: Bool = false
     var areNotesCopied: Bool = false
-    if isOpen, !isComparable || !mayCopyDetails || call.lacksDuplicatePatient { changed.setLacksDuplicatePatient() }
+    if loaded.resource.takesDuplicatePatients {
+      if !isComparable || !mayCopyDetails || call.lacksDuplicatePatient { changed.setLacksDuplicatePatient() }
+      if isComparable, mayCopyDetails, let own {
+        if let patient = own.patientID, own.patient != other?.patient { changed.addDuplicatePatient(patient) }
+        for patient in call.duplicatePatients { changed.addDuplicatePatient(patient) }
+      }
+    }
     if isOpen, isComparable, mayCopyDetails, let own {
-      if let patient = own.patientID, own.patient != other?.patient { changed.addDuplicatePatient(patient) }
-      for patient in call.duplicatePatients { changed.addDuplicatePatient(patient) }
       let texts: [String?] = [call.json.complaint, own.place, call.telephone ?? own.contact] + call.notes.map(\.text)
       let said: String = texts.compactMap { $0?.unlessBlank }.joined(separator: "; ")
       isNoted = changed.notes.count < AmendEncounter.notesMax
@@ -169,7 +173,7 @@ struct MergeDuplicateCall: EncounterOperation {
     }
     if changed != loaded.resource {
       try view.update(loaded, changed)
-      try view.spread(CallChange(isAmendment: true, scene: changed.scene), in: kept)
+      if isOpen { try view.spread(CallChange(isAmendment: true, scene: changed.scene), in: kept) }
     }
 
     let about: [String] = ["\(R4.Encounter.type)/\(duplicate)"]
@@ -274,14 +278,38 @@ extension DecisionView {
     throws(DecisionStop)
   {
     guard kept.home == home, let loaded = try loadUnlessDamaged(R4.Encounter.self, kept),
-      loaded.resource.status?.isTerminal == false, loaded.resource.notes.count < AmendEncounter.notesMax
+      loaded.resource.takesDuplicatePatients
     else { return }
     var changed: R4.Encounter = loaded.resource
     changed.removeDuplicatePatients(records + duplicate.duplicatePatients)
     let note =
       "A duplicate call was reopened: its details may be another incident's, and its allergies are no longer shown here"
-    changed.addNote(note, by: request.agent.noteAuthor, at: at)
-    try update(loaded, changed)
+    if changed.status?.isTerminal == false, changed.notes.count < AmendEncounter.notesMax {
+      changed.addNote(note, by: request.agent.noteAuthor, at: at)
+    }
+    if changed != loaded.resource { try update(loaded, changed) }
+  }
+
+  /// Lets the kept call's safety summary follow a cancelled duplicate to its new patient.
+  mutating func relink(duplicate: R4.Encounter, to id: ResourceID, _ patient: R4.Patient) throws(DecisionStop) {
+    guard duplicate.status == .cancelled, let kept = duplicate.duplicateOf, duplicate.patient != id else { return }
+    guard kept.home == nil || kept.home == home else {
+      let text = "the kept call is in another nation, so its safety summary lacks the new patient: link that call too"
+      return warnings.append(EncounterWarning(.notMoved, text, about: ["\(R4.Encounter.type)/\(kept)"]))
+    }
+    guard let loaded = try loadUnlessDamaged(R4.Encounter.self, kept), loaded.resource.takesDuplicatePatients else {
+      return
+    }
+    var changed: R4.Encounter = loaded.resource
+    changed.removeDuplicatePatients([duplicate.patient].compactMap(\.self))
+    if changed.patient != id {
+      if patient.alerts.contains(.restricted) {
+        changed.setLacksDuplicatePatient()
+      } else {
+        changed.addDuplicatePatient(id)
+      }
+    }
+    if changed != loaded.resource { try update(loaded, changed) }
   }
 
   /// Returns true if every open ambulance task of the call has units, and all of those have a patient on board.

@@ -122,13 +122,13 @@ extension StoreContext {
   func unlessAway<Value>(
     _ nation: Nation, _ question: (EncryptedKeyspace) async throws(QuartetError) -> Value
   ) async throws(QuartetError) -> (value: Value, isAway: Bool) {
-    let log = GapLog(within: gaps)
-    return (try await question(logging(to: log).watchedStore(of: nation)), log.isAway(nation))
+    let keyspace = watchedStore(of: nation)
+    return (try await question(keyspace), keyspace.isAway)
   }
 
-  /// Returns a keyspace that falls back to stale reads during a partition, and logs that.
+  /// Returns a keyspace that falls back to stale reads during a partition. Its `isAway` then says whether it did.
   func watchedStore(of nation: Nation) -> EncryptedKeyspace {
-    var keyspace = store(of: nation)
+    var keyspace = logging(to: GapLog(within: gaps)).store(of: nation)
     keyspace.isWatched = true
     return keyspace
   }

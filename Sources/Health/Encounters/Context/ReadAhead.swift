@@ -47,7 +47,9 @@ extension StoreContext {
     var nations = Set(Nation.allCases.filter(isStrict))
     var plan = ReadAhead(extent, secrets, at: localTime())
     begin(&plan)
-    while case let round = plan.takeRound(in: nations), !round.isEmpty, let left = end.left {
+    while case let round = plan.takeRound(in: nations), !round.isEmpty, store.cache?.isFull == false,
+      let left = end.left
+    {
       let options = ReadOptions(timeout: min(left, CheckLabel.patience))
       let answers = await Set(round).results(atOnce: .max) { read in
         await outcome { () async throws(QuartetError) in

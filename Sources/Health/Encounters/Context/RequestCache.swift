@@ -28,6 +28,8 @@ final class RequestCache: Sendable {
 
   private let readAhead: Mutex<Set<ResourceID>> = Mutex([])
 
+  var isFull: Bool { state.withLock { $0.bytes >= Self.bytesMax } }
+
   func answer(_ query: ReadRequest.Query, of nation: Nation) -> StoreContext.Answer? {
     state.withLock { state in
       switch query {

@@ -20,6 +20,8 @@ public struct EncryptedKeyspace: ChangeSource {
   private typealias ReadFunction = (ReadRequest.Query) async throws(QuartetError) -> StaleReply<ReadResult.Value>
 
   public var name: String { context.rawStore(of: nation).name }
+  /// True if a watched keyspace has answered from its last known copy.
+  var isAway: Bool { isWatched && context.gaps?.isAway(nation) == true }
   var cipher: KeyspaceCipher { shared.ciphers[nation.place] }
   private var shared: SharedByCopies { context.shared }
 
@@ -28,11 +30,7 @@ public struct EncryptedKeyspace: ChangeSource {
   public func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError)
     -> Reply<ReadResult.Value>
   {
-    if case .omitted = context.policy(of: nation) {
-      return Reply(
-        .range(RangeResult(items: [], more: false, count: 0)),
-        origin: Origin(keyspace: name, revision: .zero, node: "", nation: "", cluster: .zero, term: 0))
-    }
+    if isOmitted { return Reply(emptyAnswer.staleValue, origin: emptyAnswer.origin) }
     try shared.requireKeys()
     let reply = try await answer(query, by: asking(options))
     return Reply(reply.staleValue, origin: reply.origin)
@@ -41,8 +39,17 @@ public struct EncryptedKeyspace: ChangeSource {
   public func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions)
     async throws(QuartetError) -> StaleReply<ReadResult.Value>
   {
+    if isOmitted, context.snapshot != nil { return emptyAnswer }
     try shared.requireKeys()
     return try await answer(query, by: asking(options, within: bound))
+  }
+
+  private var isOmitted: Bool { if case .omitted = context.policy(of: nation) { true } else { false } }
+
+  private var emptyAnswer: StaleReply<ReadResult.Value> {
+    StaleReply(
+      .range(RangeResult(items: [], more: false, count: 0)),
+      origin: Origin(keyspace: name, revision: .zero, node: "", nation: "", cluster: .zero, term: 0), age: .zero)
   }
 
   private func asking(_ options: ReadOptions, within bound: StaleBound? = nil) -> ReadFunction {

@@ -42,6 +42,10 @@ extension StoreContext {
       let reply = try await reading { () async throws(QuartetError) in
         try await store(of: nation).get(Keys.indexKeys, options: clock.reading)
       }
+      // Operations share the cache, so it takes no time from a stale or omitted nation.
+      guard isStrict(in: nation) else {
+        return reply.origin.clusterTime.flatMap { Instant(milliseconds: $0.milliseconds) }
+      }
       times.learn(reply.origin, of: nation)
     }
     if case .time(let time)? = times.now(of: nation) { return time }

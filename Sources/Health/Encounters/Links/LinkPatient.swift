@@ -79,6 +79,7 @@ public struct LinkPatient: EncounterOperation {
     changed.setRepeatCaller(verdict.answer)
     if verdict.answer == .yes { changed.raiseToCallback() }
     let version = try view.update(loaded, changed)
+    try view.relink(duplicate: loaded.resource, to: patient, identified)
     for open in try view.openWork(encounter) {
       guard let id = ResourceID(open.id, at: view.home) else { continue }
       let task = try view.require(R4.Task.self, id)

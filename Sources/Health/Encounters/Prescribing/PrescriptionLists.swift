@@ -130,11 +130,13 @@ extension StoreContext {
       secrets.code(ofPrescription: $0, system: PrescriptionForm.paper.system, registry: nation)
     }
     let keys = [Keys.items(ofPrescription: codes[0]), Keys.claim(ofPrescription: codes[1])]
-    guard let rows = await unlessFailed({ try await store(of: nation).get(keys, options: clock.reading).value }),
-      rows[0] == nil
-    else {
+    let rows: [KeyValue?]
+    do throws(QuartetError) { rows = try await store(of: nation).get(keys, options: clock.reading).value } catch {
+      // A custom role may not read the claim, and then finds a serial number only as it was issued.
+      guard error.code == .unauthorised else { throw EncounterError(reading: error, from: nation) }
       return typed
     }
+    guard rows[0] == nil else { return typed }
     guard let claim = ClaimRow(rows[1]?.value?.bytes ?? []), let owner = LocalReference(claim.owner) else {
       return serial
     }

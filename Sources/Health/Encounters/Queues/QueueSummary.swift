@@ -96,18 +96,18 @@ extension StoreContext {
     // Read `nation` first, so that an unreachable other nation cannot use up the deadline.
     for home in [nation] + Nation.allCases.filter({ $0 != nation }) {
       guard let ids = groups[home] else { continue }
-      let log = GapLog(within: gaps)
-      let store = (home == nation ? self : within(min(clock.rest / 2, .seconds(1)))).logging(to: log)
-      let reader = store.listReader(of: home, through: home == nation ? nil : store.watchedStore(of: home))
+      let keyspace = home == nation ? store(of: home) : watchedStore(of: home)
+      let reader = (home == nation ? self : within(min(clock.rest / 2, .seconds(1)))).listReader(
+        of: home, through: keyspace)
       var rows: [Key: KeyValue] = [:]
       do throws(QuartetError) { try await reader.read(ids.map { Keys.body(type, $0) }, into: &rows) } catch {
         let isOnlyLate = error.code == .deadlineExceeded && !mustArrive
         if home == nation, !isOnlyLate { throw EncounterError(reading: error) }
-        log.noteOmission()
+        gaps?.noteOmission()
         unread.formUnion(ids.filter { rows[Keys.body(type, $0)] == nil })
       }
       for id in ids { found[id] = rows[Keys.body(type, id)].flatMap { resource(type, in: $0, of: home) } }
-      if log.isAway(home) { away.insert(home) }
+      if keyspace.isAway { away.insert(home) }
     }
     return (found, unread, away)
   }

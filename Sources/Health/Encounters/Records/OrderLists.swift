@@ -81,7 +81,7 @@ extension StoreContext {
     }
     let records = await records(orders.map { (PatientReference(in: $0.json)?.record, $0.id.home) })
     for place in orders.indices { orders[place].patient = records[place] }
-    return await addingSafetyFacts(to: orders)
+    return await type == R4.Appointment.type ? caching().addingAlerts(to: orders) : addingSafetyFacts(to: orders)
   }
 
   /// Adds what a pharmacy must read before it dispenses: the patient's allergies and Flags, and what was supplied already.
@@ -99,8 +99,9 @@ extension StoreContext {
       return await supplyText(of: item, orders[place].id)
     }
     let time: Instant = await within(clock.rest / 4).now(orElse: self.localTime(), of: home) ?? self.localTime()
-    let summaries = await Set(subjects.compactMap(\.self)).results {
-      await safetySummary(about: $0, adding: [.flags])
+    // The searches share a cache, so that they do not each wait for a nation that hangs.
+    let summaries = await Set(subjects.compactMap(\.self)).results { [store = caching()] in
+      await store.within(timeout).safetySummary(about: $0, adding: [.flags])
     }
     var completed: [ListedOrder] = orders
     for (place, text) in await supplies { completed[place].supplied = text }
@@ -126,31 +127,47 @@ extension StoreContext {
   }
 
   /// Loads each patient's surviving record. A record that cannot be read is returned as nil, so that an unreachable
-  /// nation does not block the list.
+  /// nation does not block the list. Each step takes half of the time that is left.
   private func records(_ named: [(id: ResourceID?, near: Nation?)]) async -> [R4.Patient?] {
-    var reader = RecordReader(allowingEachRead(clock.rest / 4))
+    var reader = RecordReader(self)
     reader.takesLastKnown = true
     var silent: Set<Nation?> = []
     func home(of patient: (id: ResourceID?, near: Nation?)) -> Nation? { patient.id?.home ?? patient.near }
     for nation in Nation.allCases {
-      let ids = Set(named.filter { home(of: $0) == nation }.compactMap(\.id))
-      if await unlessFailed({
-        try await reader.load(ids.map { ResourceName(type: R4.Patient.type, id: $0) }, of: nation)
-      }) == nil {
-        silent.insert(nation)
+      let names = Set(named.filter { home(of: $0) == nation }.compactMap(\.id)).map {
+        ResourceName(type: R4.Patient.type, id: $0)
       }
+      reader.store = within(timeout / 2)
+      if await unlessFailed({ try await reader.load(names, of: nation) }) == nil { silent.insert(nation) }
     }
     var records: [R4.Patient?] = []
     for (id, near) in named {
-      guard let id, !silent.contains(id.home),
-        let record = await unlessFailed({ try await reader.patient(id, near: near) })
-      else {
-        records.append(nil)
-        continue
-      }
-      records.append(await unlessFailed { try await reader.person(of: record).resource })
+      reader.store = within(timeout / 2)
+      records.append(
+        await unlessFailed {
+          guard let id, !silent.contains(id.home), let record = try await reader.patient(id, near: near) else {
+            return nil
+          }
+          return try await reader.person(of: record).resource
+        })
     }
     return records
+  }
+
+  /// Warns of a death or restriction on another record of a booking's patient, or that this could not be checked.
+  private func addingAlerts(to bookings: [ListedOrder]) async -> [ListedOrder] {
+    let subjects: [Access.Subject?] = bookings.map { booking in
+      guard booking.json.isOpenOrder else { return nil }
+      return PatientReference(in: booking.json)?.record.map { .patient($0, near: booking.id.home ?? .england) }
+    }
+    let found = await Set(subjects.compactMap(\.self)).results { await within(timeout).alertsElsewhere(of: $0) }
+    return zip(bookings, subjects).map { booking, subject in
+      var booking = booking
+      booking.warnings += (subject.flatMap { found[$0] }?.warnings ?? []).map {
+        EncounterWarning($0.code, $0.message, about: ["\(R4.Appointment.type)/\(booking.id)"] + $0.about)
+      }
+      return booking
+    }
   }
 
   /// Corrects the patient reference of each prescription item, appointment and dispense whose call was relinked. The

@@ -104,7 +104,10 @@ struct SafetySearch {
   }
 
   mutating func run() async {
-    do { try await search() } catch { noteGap(Self.reason(for: error)) }
+    do { try await search() } catch {
+      store.gaps?.noteOmission()
+      noteGap(Self.reason(for: error))
+    }
     summary.alerts += (call?.statedAlerts ?? []).filter { !summary.alerts.contains($0) }
   }
 
@@ -145,6 +148,7 @@ struct SafetySearch {
     for (nation, error) in indexes.silent {
       noteGap(error.code == .unauthorised ? "you lack permission to read '\(nation)'" : "'\(nation)' does not answer")
     }
+    if !indexes.silent.isEmpty { store.gaps?.noteOmission() }
     for (nation, hasGaps) in indexes.heard where hasGaps {
       noteGap("the indexes of '\(nation)' may be incomplete (run 'quartet encounters rebuild')")
     }
@@ -235,11 +239,7 @@ struct SafetySearch {
         noteGap("some records could not be confirmed as this patient's", in: extra.part)
       }
       if extra == .flags { return summary.take(flags: entries, of: call) }
-      if extra.part == .medicines,
-        records.related.contains(where: {
-          $0.isSuspected && !$0.isCertain && $0.record.resource.alerts.contains(.restricted)
-        })
-      {
+      if extra.part == .medicines, records.related.contains(where: \.isWithheld) {
         noteGap(Self.withheldDuplicate, in: .medicines)
       }
       guard !entries.isEmpty else { return }
@@ -253,9 +253,7 @@ struct SafetySearch {
         summary.items += entries.filter {
           extra == .items || R4.MedicationDispense(json: $0.resource.json)?.isSupplyWithoutPrescription == true
         }
-        let duplicates: [RecordReader.Record] = records.related.filter(\.isSuspected).map(
-          \.record)
-        let open: [ResourceID] = duplicates.filter { !$0.resource.alerts.contains(.restricted) }.map(\.id)
+        let open: [ResourceID] = records.related.filter { $0.isSuspected && !$0.isWithheld }.map(\.record.id)
         let supplied: Set<String> = summary.suppliedItems
         let recent: [RecordEntry] = entries.filter {
           ($0.isCertain || open.contains($0.owner)) && $0.resource.json.isMedicine(takenSince: since)
@@ -268,6 +266,7 @@ struct SafetySearch {
         summary.take(medicines: recent, standings, medications: named ?? [:], at: now)
       }
     } catch {
+      if error.code != .unauthorised { store.gaps?.noteOmission() }
       let lacksRole: Bool = error.code == .unauthorised && extra != .calls
       noteGap(lacksRole ? SafetySummary.lackOfRole : Self.reason(for: error), in: extra.part)
       guard MedicineCheck.sources.contains(extra) else { return }

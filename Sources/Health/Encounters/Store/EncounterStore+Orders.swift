@@ -59,10 +59,12 @@ extension EncounterStore {
 
   /// Loads the orders in a pharmacy's or clinic's list, with their patients. Corrupt orders are reported and omitted.
   ///
-  /// - Parameter type: `MedicationRequest` or `Appointment`.
+  /// - Parameters:
+  ///   - type: `MedicationRequest` or `Appointment`.
+  ///   - timeout: of each patient's checks, so that a long list is checked to its end.
   public func orders(_ type: String, _ ids: [ResourceID], timeout: Interval = .seconds(5)) async throws(EncounterError)
     -> [ListedOrder]
   {
-    try await context.within(timeout).orders(type, ids)
+    try await context.allowingEachRead(timeout).orders(type, ids)
   }
 }

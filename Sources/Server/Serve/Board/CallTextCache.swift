@@ -159,7 +159,7 @@ struct CallTextCache: Sendable {
       let encounters = Dictionary((found ?? []).map { ($0.name.id, R4.Encounter(json: $0.json)) }) { first, _ in first }
         .compactMapValues(\.self)
       let calledBack = Set(calls.filter { callbacks.contains($0.task) }.compactMap(\.encounter))
-      async let reading = store.within(Self.patience).addresses(
+      async let reading = store.within(Self.patience * 2).addresses(
         of: encounters.filter { calledBack.contains($0.key) }, in: home)
       let (patients, unanswered) = await readPatients(of: Array(encounters.values), near: home, from: cluster)
       let addresses = await reading

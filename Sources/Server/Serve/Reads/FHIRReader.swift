@@ -31,7 +31,7 @@ struct FHIRReader: Sendable {
   /// The store with the server's own permissions and no pinned revisions, for checks that may fail without failing the
   /// request.
   let unpinned: StoreContext
-  let store: StoreContext
+  private(set) var store: StoreContext
   let gaps: GapLog
   let snapshot: ReadSnapshot
   let notes: ResponseNotes
@@ -42,6 +42,13 @@ struct FHIRReader: Sendable {
 
   /// The store with the caller's permissions, for queries that name their own gaps. ``store`` would fail the request.
   var tolerant: StoreContext { unpinned.guarded(by: call.pass).observed().store }
+
+  /// A reader for a scan whose length depends on the data. The time limit then applies to each read.
+  var scanning: FHIRReader {
+    var reader: FHIRReader = self
+    reader.store = store.allowingEachRead(timeout)
+    return reader
+  }
 
   func read(_ type: String, _ id: ResourceID) async throws -> ReadResponse {
     if type == AuditEventEndpoint.type, let event = try await AuditEventEndpoint(reader: self).event(id) {
@@ -116,7 +123,7 @@ struct FHIRReader: Sendable {
   func everything(ofPatient id: ResourceID, _ page: PagingParameters) async throws -> ReadResponse {
     try await require(R4.Patient.type, id)
     let candidates: SearchCandidates = try await store.allowingEachRead(timeout).candidates(inRecordOf: id)
-    return try await SearchPageScanner(page: page, refinement: SearchRefinement(), reader: self) { _ in candidates }
+    return try await SearchPageScanner(page: page, refinement: SearchRefinement(), reader: scanning) { _ in candidates }
       .answer(including: SearchIncludes(allBesides: candidates.names))
   }
 

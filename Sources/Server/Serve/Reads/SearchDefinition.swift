@@ -244,7 +244,7 @@ struct SearchDefinition: Sendable {
       }
     }
     guard isExact, refinement.isEmpty else {
-      let scan = SearchPageScanner(page: page, refinement: refinement, reader: reader, find: candidates)
+      let scan = SearchPageScanner(page: page, refinement: refinement, reader: reader.scanning, find: candidates)
       return try await scan.answer(including: includes)
     }
     let found: SearchCandidates = try await candidates(limit: page.rowsNeeded)

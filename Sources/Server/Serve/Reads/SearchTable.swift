@@ -75,8 +75,12 @@ extension SearchDefinition {
   private static let encounters: [SearchDefinition] =
     ["patient", "subject"].map { name in
       SearchDefinition("Encounter", reference(name, to: "Patient")) {
+        let patient: ResourceID = try await $0.reference(to: "Patient")
         let found: (calls: [EncounterFound], warnings: [EncounterWarning]) = try await $0.store.encountersAndWarnings(
-          of: try await $0.reference(to: "Patient"), limit: $0.limit)
+          of: patient, limit: $0.limit)
+        if found.calls.isEmpty, try await $0.store.current(R4.Patient.type, patient) == nil {
+          $0.reader.notes.facts.withLock { $0.isPatientUnknown = true }
+        }
         $0.reader.warnOnce(of: found.warnings)
         return found.calls.map(\.encounter)
       }

@@ -267,7 +267,7 @@ struct FailedReadTrial {
         return json.text().replacing(/urn:uuid:[0-9a-f-]+/, with: "")
       },
       gaps: {
-        $0.matches(of: /"(unread|unchecked|incomplete|suppressed|not shown|silent|stale)"|could not be read/).count
+        $0.matches(of: /[\/"](unread|unchecked|incomplete|suppressed|not shown|silent|stale)"|could not be read/).count
       })
   }
 }

@@ -98,6 +98,64 @@ struct WholeAnswerTests {
     #expect(summary.gaps.contains { $0.part == .medicines } == isRestricted)
   }
 
+  @Test(
+    "The kept call's summary follows a duplicate's patient",
+    arguments: ["the kept call is closed", "the medicine is on a certain record", "the duplicate is linked later"])
+  func duplicatesPatient(circumstance: String) async throws {
+    let kept = try await open(for: .new(R4.Patient(unknown: nil)))
+    let duplicate = try await open(for: .new(person()))
+    let isOnCertain = circumstance.hasSuffix("certain record")
+    let morphine = R4.MedicationDispense(of: nil, text: "Morphine")
+    let supplied = isOnCertain ? try await open(for: .new(person())) : duplicate
+    try await run(RecordDispense.Supply(morphine, by: "FH542", encounter: supplied.encounter.id))
+    if circumstance.hasSuffix("closed") {
+      try await shift.json(
+        "encounter", "close", kept.encounter.id.text, "--outcome", "19712007", "--tell-nobody", "no practice")
+    }
+    try await run(CancelEncounter(duplicate.encounter.id, reason: "two callers", duplicateOf: kept.encounter.id))
+    if circumstance.hasSuffix("later") {
+      let other = try await open(
+        for: .new(R4.Patient(Demographics(given: "Bo", family: "Lind", birthDate: "1990-01-02"))))
+      try await run(LinkPatient(encounter: duplicate.encounter.id, patient: other.patient, reason: "wrong patient"))
+    }
+    let summary = try await shift.store.safetySummary(of: kept.encounter.id)
+    #expect(summary.medicines.map { $0.text.contains("possibly another person's: Morphine") } == [true])
+    #expect(summary.gaps == [])
+  }
+
+  @Test("A death on a certain record reaches a call's page, a booking and the clinic's list")
+  func deathElsewhere() async throws {
+    let call = try await open(for: .new(person())).encounter.id
+    try await run(StoreResources(at: .wales, [person().json.with("id", "dead").with("deceasedBoolean", true)]))
+    #expect(try await shift.json("encounter", "show", call.text)["alerts"] == ["deceased"])
+    let start = Instant.now.adding(seconds: 3_600)
+    let publishing = PublishSlots(
+      at: .england, of: .new(R4.Schedule(dosService: "2", "Clinic")), [SlotTimes(start, start.adding(seconds: 600))])
+    let slot = try await run(publishing).resources[1].id
+    let booked = try await shift.store.perform(
+      BookAppointment(slot, for: call), as: Request(by: EncounterLab.agent, at: .now, deadline: .seconds(600)))
+    #expect(booked.warnings.map(\.code) == [.deceased])
+    let bookings = try await shift.store.appointments(
+      ofService: "2", at: .england, from: .now, before: start.adding(seconds: 1))
+    #expect(try await shift.store.orders("Appointment", bookings).flatMap(\.warnings).map(\.code) == [.deceased])
+    shift.nations[2].intercept { _ in .refused }
+    #expect(try await shift.store.orders("Appointment", bookings).flatMap(\.warnings).map(\.code) == [.unchecked])
+  }
+
+  @Test("Without a nation, each command that searches all of them exits with 75")
+  func silentNation() async throws {
+    let call = try await open(for: .new(person())).encounter.id.text
+    let commands = [
+      ["patient", "find", "9434765919"],
+      ["patient", "match", "--given", "Ada", "--family", "Okafor", "--birth-date", "1961-04-02"],
+      ["encounter", "show", call], ["encounter", "safety", call],
+    ]
+    for (isSilent, exit) in [(false, ExitCode.ok), (true, .partly)] {
+      shift.nations[2].intercept { _ in isSilent ? .refused : .normal }
+      for words in commands { #expect(try await shift.run(words, Recorder()) == exit, "\(words)") }
+    }
+  }
+
   @Test("A summary reads each call's index once in each nation, and not once for each type")
   func frequentCaller() async throws {
     try await run(StoreResources(at: .england, [person().json.with("id", "p")]))

@@ -50,11 +50,15 @@ extension EncounterDesk {
           return try await store.within(timeout).everything(of: id, without: withheld)
         }
       }
-      let recorded = try await alerts(of: parts.value, timeout)
+      let elsewhere = await store.within(timeout).alertsElsewhere(of: .encounter(found.id, near: found.nation))
+      let own = await alerts(of: parts.value, timeout)
+      let recorded = own + elsewhere.alerts.filter { !own.contains($0) }
       let alerts = recorded + found.resource.statedAlerts.filter { !recorded.contains($0) }
       if invocation.isJSON { printJSON(found, parts, alerts, withheld) } else { printPage(found, parts.value, alerts) }
       if !invocation.isJSON { show(found.resource.archiveWarnings) }
+      if parts.silent.isEmpty { for warning in elsewhere.warnings where warning.code == .unchecked { show([warning]) } }
       if !withheld.isEmpty {
+        gaps.noteOmission()
         console.warn(
           "the encounter also has resources that you lack permission to read: "
             + withheld.joined(separator: ", "))
@@ -69,15 +73,17 @@ extension EncounterDesk {
   }
 
   /// Returns the patient's alerts. For a merged record, returns those of the surviving record, if that can be read.
-  private func alerts(of parts: [StoredJSON], _ timeout: Interval) async throws -> [PatientAlert] {
+  private func alerts(of parts: [StoredJSON], _ timeout: Interval) async -> [PatientAlert] {
     guard let part = parts.first(where: { $0.type == R4.Patient.type }), let patient = R4.Patient(json: part.json)
     else {
       return []
     }
-    guard patient.replacedBy != nil, let id = try? await store.within(timeout / 2).active(part.id),
-      let survivor = try? await store.within(timeout / 2).read(R4.Patient.self, id).resource
-    else { return patient.alerts }
-    return survivor.alerts + [.merged]
+    guard patient.replacedBy != nil else { return patient.alerts }
+    let survivor: R4.Patient? = await store.unlessFailed {
+      guard let id = try await store.within(timeout / 2).active(part.id) else { return nil }
+      return try await store.within(timeout / 2).read(R4.Patient.self, id).resource
+    }
+    return survivor.map { $0.alerts + [.merged] } ?? patient.alerts
   }
 
   private func history(_ id: ResourceID, _ timeout: Interval) async throws -> ExitCode {

@@ -23,7 +23,7 @@ struct RecordReader {
     var key: Person { Person(id: id, home: nation) }
   }
 
-  let store: StoreContext
+  var store: StoreContext
   /// If true, reads of individual resources may return stale data for a nation that is known to be partitioned.
   var takesLastKnown: Bool = false
   /// If set, reading an index range that lists resources of `type` stops once it has yielded `count` of them.

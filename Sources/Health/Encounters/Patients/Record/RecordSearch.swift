@@ -100,9 +100,24 @@ struct RecordSearch {
       to: records[0].resource, merged: Array(records.dropFirst()), besides: Set(records.map(\.key)), callers: callers,
       suspected: suspected, having: alert)
     if !includesPossible { related.removeAll { !$0.isCertain } }
+    for suspect in related where suspect.isSuspected && !suspect.isCertain { try await addCertainRecords(of: suspect) }
     let count = records.count
     records += related.map(\.record)
     try await addMerged(from: count)
+  }
+
+  /// Adds the records that are certainly those of a duplicate call's patient, as possibly this person's.
+  private mutating func addCertainRecords(of suspect: RecordReader.RelatedPatient) async throws(EncounterError) {
+    let own = Set(records.map(\.key) + [suspect.record.key])
+    let group =
+      try await reader.related(to: suspect.record.resource, besides: own).records.filter(\.isCertain) + [suspect]
+    let isRestricted = group.contains { $0.record.resource.alerts.contains(.restricted) }
+    for var member in group {
+      let place = related.firstIndex { $0.record.key == member.record.key }
+      if let place, related[place].isCertain { continue }
+      (member.isCertain, member.isSuspected, member.isWithheld) = (false, true, isRestricted)
+      if let place { related[place] = member } else { related.append(member) }
+    }
   }
 
   /// Returns the encounters that the index lists for the person's records, latest first within each record and nation.

@@ -17,6 +17,8 @@ extension RecordReader {
     var isCaller: Bool
     /// True if the record is one of those that the search was given as `suspected`.
     var isSuspected: Bool
+    /// True if this suspected record, or another that is certainly its person's, is restricted.
+    var isWithheld: Bool = false
   }
 
   static var relatedMax: Int { 64 }
