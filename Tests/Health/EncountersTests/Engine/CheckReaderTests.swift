@@ -70,7 +70,11 @@ struct CheckReaderTests {
     let plan = R4.Schedule(dosService: "2000099999", "Walk-in centre")
     let slot = try await ward.run(PublishSlots(at: .england, of: .new(plan), times)).resources[1].id
     ward.keyspace(.england).intercept {
-      if case .read(.range(let query)) = $0, query.range.start.bytes.starts(with: "ix/enc/".utf8) { .refused } else { .normal }
+      if case .read(.range(let query)) = $0, query.range.start.bytes.starts(with: "ix/enc/".utf8) {
+        .refused
+      } else {
+        .normal
+      }
     }
     let (booking, request) = (BookAppointment(slot, for: call), ward.request())
     let first = try await ward.store.perform(booking, as: request)
