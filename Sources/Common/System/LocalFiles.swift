@@ -152,6 +152,15 @@ package enum LocalFiles {
     guard mkdir(path, 0o755) == 0 || errno == EEXIST else { throw FileProblem("make directory", path) }
   }
 
+  /// Makes a directory that only its owner can enter, unless it exists, and waits until its name is on disk.
+  package static func makePrivateDirectory(_ path: String) throws(FileProblem) {
+    let path = path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path
+    try makeDirectory(directory(of: path))
+    guard mkdir(path, 0o700) == 0 || errno == EEXIST else { throw FileProblem("make directory", path) }
+    try syncDirectory(path)
+    try syncDirectory(directory(of: path))
+  }
+
   /// Removes a file, or a directory with all in it; links are removed, not followed. A missing one is no error.
   package static func remove(_ path: String) throws(FileProblem) {
     if isDirectory(path) {

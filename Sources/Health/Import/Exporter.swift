@@ -6,7 +6,8 @@ import QuartetModel
 
 /// Exports stored resources as NDJSON. Each keyspace is read at a single revision.
 ///
-/// Each resource gets its version, home nation and time in `meta`. It is otherwise written as stored, with two exceptions.
+/// Each resource gets its version, home nation and time in `meta`, and each ambulance task its units' times. It is
+/// otherwise written as stored, with two exceptions.
 /// If a call was relinked to another patient and one of its
 /// resources still refers to the old patient, the export substitutes the new one. A reader could not derive that,
 /// because the call's history is not exported. And a resource that an earlier release stored as invalid FHIR is
@@ -127,12 +128,36 @@ public struct Exporter<Store: KeyValueStore> {
     let keys: [Key] = selected.map(\.head)
     let options: ReadOptions = ReadOptions(timeout: timeout)
     let heads: [KeyValue?] = keys.isEmpty ? [] : try await store.get(keys, asOf: revision, options: options).value
-    for ((resource, standing), head) in zip(zip(selected, standings), heads) {
+    let timed: [JSONValue] = try await withAttendances(selected, heads: heads, of: store, asOf: revision)
+    for (((resource, standing), head), content) in zip(zip(zip(selected, standings), heads), timed) {
       if standing == .unknown { onUnchecked(resource.reference) }
-      var json: JSONValue = StoredContent(resource.json).json
+      var json: JSONValue = StoredContent(content).json
       if standing.isMisleading, let subject = standing.subject { json = json.naming(patient: subject) }
       try write(json.exported(from: home, head: head?.value?.bytes).serialized() + [0x0A])
       exported.count += 1
+    }
+  }
+
+  /// Returns the resources, with the units' times added to each ambulance task.
+  private func withAttendances(_ selected: [Selected], heads: [KeyValue?], of store: Store, asOf revision: Revision)
+    async throws -> [JSONValue]
+  {
+    let keys: [[Key]?] = zip(selected, heads).map { resource, head in
+      guard let task = R4.Task(json: resource.json), let id = task.id else { return [] }
+      return ResourceHead(head?.value?.bytes ?? []).flatMap { task.earlierRows(of: id, version: $0.version) }
+    }
+    let all: [Key] = keys.flatMap { $0 ?? [] }
+    var rows: ArraySlice<KeyValue?> =
+      all.isEmpty ? [] : try await store.get(all, asOf: revision, options: ReadOptions(timeout: timeout)).value[...]
+    return zip(selected, keys).map { resource, keys in
+      guard let task = R4.Task(json: resource.json), task.kind == .dispatch else { return resource.json }
+      let own: [[UInt8]?] = rows.prefix(keys?.count ?? 0).map { $0?.value?.bytes }
+      rows = rows.dropFirst(own.count)
+      guard keys != nil, let attendances = task.attendances(after: own) else {
+        onDamage(resource.head)
+        return resource.json
+      }
+      return task.stating(attendances).json
     }
   }
 

@@ -28,11 +28,20 @@ static const struct {
   {"board.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/board.js" suffix(, 0)
   }},
+  {"booking.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/booking.js" suffix(, 0)
+  }},
   {"call.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/call.js" suffix(, 0)
   }},
   {"claims.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/claims.js" suffix(, 0)
+  }},
+  {"clinician.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/clinician.js" suffix(, 0)
+  }},
+  {"closing.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/closing.js" suffix(, 0)
   }},
   {"cluster-chart.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/cluster-chart.js" suffix(, 0)
@@ -70,6 +79,9 @@ static const struct {
   {"facts.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/facts.js" suffix(, 0)
   }},
+  {"forms.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/forms.js" suffix(, 0)
+  }},
   {"gaps.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/gaps.js" suffix(, 0)
   }},
@@ -94,11 +106,20 @@ static const struct {
   {"panel.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/panel.js" suffix(, 0)
   }},
+  {"paper-time.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/paper-time.js" suffix(, 0)
+  }},
   {"paper.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/paper.js" suffix(, 0)
   }},
   {"patients.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/patients.js" suffix(, 0)
+  }},
+  {"pharmacy.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/pharmacy.js" suffix(, 0)
+  }},
+  {"report.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/report.js" suffix(, 0)
   }},
   {"row-texts.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/row-texts.js" suffix(, 0)
@@ -123,6 +144,9 @@ static const struct {
   }},
   {"taking.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/taking.js" suffix(, 0)
+  }},
+  {"times.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/times.js" suffix(, 0)
   }},
 };
 

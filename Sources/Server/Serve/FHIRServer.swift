@@ -351,6 +351,7 @@ package final class FHIRServer: Sendable {
     case .boardCluster: return .json(try await board.status(call()))
     case .boardQueues: return .json(await BoardEndpoint.queues(try call()))
     case .boardCall: return .json(try await BoardEndpoint.details(call()))
+    case .boardReport: return .json(try await ReportEndpoint.answer(call()))
     case .boardEvents: return try board.events(call(), admit: admit)
     case .feed: return try await board.feed(call(), admit: admit)
     case .fhir: return try await answer(fhir: Array(path.dropFirst(2)), request, base: base, from: hit, call)

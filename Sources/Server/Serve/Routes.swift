@@ -4,7 +4,7 @@ import QuartetHTTP
 /// The server's top-level routes. A test covers the access rules of every case.
 enum ServeRoute: CaseIterable, Sendable {
   case liveness, readiness, metrics, redirect
-  case boardFile, boardServers, boardCluster, boardQueues, boardCall, boardEvents, boardSession
+  case boardFile, boardServers, boardCluster, boardQueues, boardCall, boardEvents, boardSession, boardReport
   case feed, fhir, unknown
 
   init(_ request: HTTPRequest) {
@@ -23,6 +23,7 @@ enum ServeRoute: CaseIterable, Sendable {
       case ["board", "cluster"] where isGet: .boardCluster
       case ["board", "queues"] where isGet: .boardQueues
       case ["board", "call"] where isGet: .boardCall
+      case ["board", "report"] where isGet: .boardReport
       case ["board", "events"] where isGet: .boardEvents
       case ["board", "session"] where request.method == .post: .boardSession
       case ["cluster"] where isRead: .boardFile

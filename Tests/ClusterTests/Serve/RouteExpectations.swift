@@ -43,6 +43,7 @@ struct RouteExpectations {
     cancelEncounter markEnteredInError reopenEncounter linkPatient finishLink requestAmbulance requestCallback
     issuePrescription registerPatient amendPatient correctNumber mergePatients recordAllergy endAllergy upgradePriority
     downgradePriority claimTask releaseTask allocateUnit updateUnitStatus rejectTask standDown mutualAid moveCallback
+    withdrawUnitStatus
     claimCallback putBackCallback completeCallback cancelCallback publishSlots withdrawSlot bookAppointment
     rebookAppointment cancelAppointment markAttendance recordDispense cancelItem cancelPrescription claimMessage
     putBackMessage acknowledgeMessage giveUpMessage voidDispense correctEncounter recordSupply
@@ -75,6 +76,8 @@ struct RouteExpectations {
     case .boardServers: [.empty("/board/servers", isPublic: true)]
     case .boardCluster: [.empty("/board/cluster", isPublic: false)]
     case .boardQueues: [.empty("/board/queues", isPublic: false)]
+    case .boardReport:
+      [.empty("/board/report?service=england/RX6&since=\(Instant.now.adding(seconds: -3_600))&before=2099-01-01T00:00:00Z", isPublic: false)]
     case .boardSession: [RouteProbe(path: "/board/session", method: "POST", ofOrdinary: [], ofRestricted: [])]
     case .boardCall:
       names("Task").map {

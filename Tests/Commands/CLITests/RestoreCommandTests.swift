@@ -87,7 +87,7 @@ struct RestoreCommandTests {
   @Test("A user's text stays one cell of text")
   func cells() {
     #expect(
-      ["a b", "=1+1", " @x", "a,\"b\""].map(UndoneRequestsFile.cell) == ["a b", "'=1+1", "' @x", "\"a,\"\"b\"\"\""])
-    #expect(!UndoneRequestsFile.cell("a\nb\u{1B}").unicodeScalars.contains { $0.value < 32 })
+      ["a b", "=1+1", " @x", "a,\"b\""].map(CSV.cell) == ["a b", "'=1+1", "' @x", "\"a,\"\"b\"\"\""])
+    #expect(!CSV.cell("a\nb\u{1B}").unicodeScalars.contains { $0.value < 32 })
   }
 }

@@ -74,7 +74,7 @@ class OpenAPI(ClusterTest):
         for name in ("finishLink", "amendEncounter", "recordTriage", "setDisposition", "moveEncounter", "transferCare"):
             run(name, call)
         task = run("requestAmbulance", call)["Task"]
-        for name in ("upgradePriority", "downgradePriority", "claimTask", "releaseTask", "claimTask", "allocateUnit", "updateUnitStatus", "rejectTask"):
+        for name in ("upgradePriority", "downgradePriority", "claimTask", "releaseTask", "claimTask", "allocateUnit", "updateUnitStatus", "withdrawUnitStatus", "rejectTask"):
             run(name, task)
         run("standDown", run("mutualAid", task)["Task"])
         callback = run("requestCallback", call)["Task"]

@@ -185,6 +185,7 @@ private final class TableWalk {
       "\(task)/$allocateUnit", ["unit": unit, "lease": run("\(task)/$claimTask", ["holder": "desk 2"]).lease])
     try await expect("Task?unit=england/RX6/A1", finds: [task])
     try await run("\(task)/$updateUnitStatus", ["unit": unit, "status": "mobile"])
+    try await run("\(task)/$withdrawUnitStatus", ["unit": unit, "status": "mobile"])
     try await run("\(task)/$rejectTask", ["unit": unit, "reason": "a flat tyre"])
     let welsh = try await run("\(task)/$mutualAid", ["service": "wales/RT4", "reason": "nearer"]).reference("resource")
     try await run("\(welsh)/$standDown", ["reason": "walked in"])

@@ -43,7 +43,7 @@ enum TimeArgument {
   /// Replaces the words "today" and "yesterday" by their dates in the UK, and drops an "at" and a weekday.
   static func withDates(_ text: String, now: WallTime) -> String {
     guard let instant = Instant(milliseconds: now.milliseconds),
-      let clock = Instant("\(ukText(instant).prefix(10))T12:00:00Z")
+      let clock = Instant("\(instant.shown.prefix(10))T12:00:00Z")
     else { return text }
     let words = text.split(whereSeparator: \.isWhitespace).compactMap { word -> String? in
       switch word.lowercased() {
@@ -112,12 +112,5 @@ enum TimeArgument {
       throw Problem("is in the hour that occurs twice when the clocks go back: write GMT or BST after it")
     case (let since, let until): return since > 0 && until < 0 ? "+01:00" : "Z"
     }
-  }
-
-  /// Returns the time that clocks in the UK show, with its zone: `2026-07-01T09:00:00+01:00`, and `…Z` in winter.
-  static func ukText(_ instant: Instant) -> String {
-    let year = CivilDate(daysSince1970: Int(instant.milliseconds / 86_400_000)).year
-    guard Instant.summerTime(in: year)?.contains(instant) == true else { return "\(instant)" }
-    return "\(instant.adding(seconds: 3_600).description.dropLast())+01:00"
   }
 }

@@ -116,11 +116,11 @@ final class UndoneRequestsFile {
     try waiting.forEachValue { bytes in
       progress(Int(count) - total, total)
       let line = try complete(try JSONValue(parsing: bytes), atPoint: atPoint, atEnd: atEnd)
-      try sorted.put(Self.line(line.cells), at: [line.part.rawValue, line.rank] + nextNumber())
+      try sorted.put(CSV.line(line.cells), at: [line.part.rawValue, line.rank] + nextNumber())
     }
 
     let file = try OutputFile("\(directory)/\(Self.name)")
-    try file.write(Self.line(Self.columns))
+    try file.write(CSV.line(Self.columns))
     try sorted.forEachValue { try file.write($0) }
     try file.finish()
   }
@@ -161,25 +161,5 @@ final class UndoneRequestsFile {
     let restored = try UndoneOperationDetails(of: Array(subjects.prefix(1)), in: nation, lookup: atPoint)
     recentDetails[key] = (last, restored)
     return (last, restored)
-  }
-
-  static func line(_ cells: [String]) -> [UInt8] {
-    Array((cells.map(cell).joined(separator: ",") + "\n").utf8)
-  }
-
-  /// Escapes a text so that a spreadsheet shows it as one cell, and does not run it as a formula.
-  static func cell(_ text: String) -> String {
-    var text = TerminalText.escaped(text)
-    if beginsLikeFormula(text) { text = "'" + text }
-
-    let needsQuotes = text.unicodeScalars.contains { "\",;".unicodeScalars.contains($0) }
-    guard needsQuotes else { return text }
-    let escaped = text.unicodeScalars.map { $0 == "\"" ? "\"\"" : String($0) }.joined()
-    return "\"" + escaped + "\""
-  }
-
-  private static func beginsLikeFormula(_ text: String) -> Bool {
-    guard let first = text.unicodeScalars.first(where: { $0 != " " }) else { return false }
-    return "=+-@".unicodeScalars.contains(first)
   }
 }

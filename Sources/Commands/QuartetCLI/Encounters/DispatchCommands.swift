@@ -15,7 +15,7 @@ enum DispatchCommands {
       .init("quartet dispatch list england/RX6", "Waiting calls, most urgent first."),
       .init("quartet dispatch unit TASK --unit A1 --status on-scene", "Record that unit A1 has arrived."),
     ],
-    commands: [list, queues, units, claim, release, upgrade, downgrade, unit, find, reject, standDown, move, mutualAid])
+    commands: [list, queues, units, claim, release, upgrade, downgrade, unit, withdraw, find, reject, standDown, move, mutualAid])
 
   private static let list = DeskCommand(
     "list", "List tasks waiting for a unit, most urgent first",
@@ -93,36 +93,65 @@ enum DispatchCommands {
     },
     answer: { operation, task in DeskAnswer("task", task, "\(operation.priority)") })
 
-  private static let unit = DeskCommand.operation(
+  private static let unit = DeskCommand(
     "unit", "Update a unit's status",
     discussion: """
       A task can have several units, and takes its status from the leading one. The status on-scene also sets the \
       encounter to in-progress, if it is stored in the same nation. The status clear frees only the named unit. If \
       that was the leading unit, another takes the lead, and clearing the last unit ends the task. If nobody has reached \
       the patient, the task returns to the queue instead. A status cannot go backwards, but with --at you can enter one \
-      that the unit missed. A missed arrival completes a task that went back to the queue, unless another unit was sent.
+      that the unit missed. A missed arrival completes a task that went back to the queue, unless another unit was sent. \
+      With --at, the status sent corrects the time at which the unit was sent.
       """,
     arguments: [DeskWords.task],
     options: [
       OptionSpec("--unit", "CALLSIGN", "Which unit.", .callsign),
       OptionSpec("--service", "NATION/ODS", "The unit's service. Default the task's.", .service),
-      OptionSpec("--status", "STATUS", "mobile, on-scene, conveying, at-hospital or clear.",
-        .word(UnitStatus.allCases.map(\.rawValue))),
+      OptionSpec("--status", "STATUS", "sent, mobile, on-scene, conveying, at-hospital or clear.",
+        .word(Attendance.steps.map(Attendance.name))),
     ] + DeskWords.writing,
     examples: [
       .init("quartet dispatch unit TASK --unit A1 --status conveying",
         "Record that A1 is taking the patient to hospital."),
       .init("quartet dispatch unit TASK --unit A1 --status clear", "Record that A1 has finished and is free."),
     ],
-    make: { desk in
-      guard let status = try desk.member("--status", of: UnitStatus.self) else {
-        throw CommandFailure.usage("--status is needed: \(UnitStatus.allCases.map(\.rawValue).joined(separator: ", "))")
+    work: { desk in
+      let isSending = desk.invocation.text("--status") == Attendance.name(of: nil)
+      guard !isSending || desk.invocation.has("--at") else {
+        throw CommandFailure.usage("--status sent needs --at. To send a unit now, use 'quartet encounter allocate'")
       }
+      let status = isSending ? nil : try desk.neededUnitStatus()
       let task = try await desk.subject(R4.Task.type, "TASK")
-      return UpdateUnitStatus(try await desk.unit(of: task), on: task, status)
+      let unit = try await desk.unit(of: task)
+      let done =
+        if let status { try await desk.perform(UpdateUnitStatus(unit, on: task, status)) } else {
+          try await desk.perform(AllocateUnit(unit, to: task, lease: nil))
+        }
+      desk.report(done, DeskAnswer("task", done.result, "\(unit.callsign) \(Attendance.name(of: status))"))
+      return done.exit
+    })
+
+  private static let withdraw = DeskCommand.operation(
+    "withdraw", "Withdraw a unit's status that was entered by mistake",
+    discussion: """
+      If it is the unit's current status, the unit returns to its previous one. If it was the only arrival, the patient \
+      no longer counts as reached. To correct only a time, use 'quartet dispatch unit' with --at.
+      """,
+    arguments: [DeskWords.task],
+    options: [
+      OptionSpec("--unit", "CALLSIGN", "Which unit.", .callsign),
+      OptionSpec("--service", "NATION/ODS", "The unit's service. Default the task's.", .service),
+      OptionSpec("--status", "STATUS", "mobile, on-scene, conveying or at-hospital.",
+        .word(UnitStatus.allCases.map(\.rawValue))),
+    ] + DeskWords.writing,
+    examples: [.init("quartet dispatch withdraw TASK --unit A1 --status on-scene", "Record that A1 has not arrived.")],
+    make: { desk in
+      let status = try desk.neededUnitStatus()
+      let task = try await desk.subject(R4.Task.type, "TASK")
+      return WithdrawUnitStatus(try await desk.unit(of: task), on: task, status)
     },
     answer: { operation, task in
-      DeskAnswer("task", task, "\(operation.unit.callsign) \(operation.status.rawValue)")
+      DeskAnswer("task", task, "\(operation.unit.callsign) \(operation.status.rawValue) is withdrawn")
     })
 
   private static let find = DeskCommand(
@@ -229,6 +258,13 @@ extension EncounterDesk {
       throw .usage("\(option) must be a duration in whole seconds, such as 90s or 2m")
     }
     return time.milliseconds / 1_000
+  }
+
+  fileprivate func neededUnitStatus() throws(CommandFailure) -> UnitStatus {
+    guard let status = try member("--status", of: UnitStatus.self) else {
+      throw .usage("--status is needed: \(UnitStatus.allCases.map(\.rawValue).joined(separator: ", "))")
+    }
+    return status
   }
 
   func neededLease() throws(CommandFailure) -> UInt64 {

@@ -22,7 +22,7 @@ enum EncounterCommands {
       .init("quartet encounter show ID", "Its status and related resources."),
     ],
     commands: [
-      open, take, amend, correct, show, SafetyCommands.ofEncounter, list, triage, dispatch, allocate, prescribe, book, close, move, transfer, cancel, enterInError, reopen,
+      open, take, amend, correct, show, SafetyCommands.ofEncounter, list, report, triage, dispatch, allocate, prescribe, book, close, move, transfer, cancel, enterInError, reopen,
     ])
 
   static let storeGroup = DeskGroup(

@@ -116,9 +116,6 @@ extension JSONValue {
 }
 
 extension Instant {
-  /// This instant in UK local time, for text output. JSON output uses UTC.
-  var shown: String { TimeArgument.ukText(self) }
-
   /// Returns the UK local time if it is known exactly, else the record's partial time, else "unknown".
   func shown(isKnown: Bool, _ partial: String?) -> String { isKnown ? shown : partial ?? EncounterDesk.unknown }
 }

@@ -12,7 +12,7 @@ enum MessageCommands {
       acknowledges it.
       """,
     examples: [.init("quartet outbox list --nation england", "List England's messages that are due to be sent.")],
-    commands: [list, claim, acknowledge, putBack, giveUp])
+    commands: [list, letters, claim, acknowledge, putBack, giveUp])
 
   private static let message = ArgumentSpec("MESSAGE", "Its id, or Communication/ID.")
 

@@ -1,3 +1,4 @@
+import QuartetBase
 import QuartetClient
 import QuartetImport
 import QuartetSystem
@@ -16,8 +17,8 @@ struct IDTable {
   }
 
   func write(idsOf importer: Importer) throws {
-    try file.write(UndoneRequestsFile.line(["source", "sent", "stored"]))
-    try importer.forEachStoredID { try file.write(UndoneRequestsFile.line([$0, $1, $2])) }
+    try file.write(CSV.line(["source", "sent", "stored"]))
+    try importer.forEachStoredID { try file.write(CSV.line([$0, $1, $2])) }
     try file.finish()
   }
 }

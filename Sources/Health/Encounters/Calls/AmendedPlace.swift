@@ -86,7 +86,7 @@ extension DecisionView {
     return places
   }
 
-  private mutating func isFromAmendment(_ place: ResourceID) throws(DecisionStop) -> Bool {
+  mutating func isFromAmendment(_ place: ResourceID) throws(DecisionStop) -> Bool {
     guard let head = try row(Keys.head(R4.Location.type, place)).flatMap({ ResourceHead($0) }),
       let record = try row(Keys.request(head.request))
     else { return false }
@@ -100,7 +100,7 @@ extension R4.Location {
 
   /// Whether `stated` names the same street or place, whatever its letter case, spacing and postcode, and wherever it
   /// has the text.
-  fileprivate func isRepeated(by stated: R4.Location) -> Bool {
+  func isRepeated(by stated: R4.Location) -> Bool {
     let own: Set<String> = streets
     return !own.isEmpty && !stated.streets.isEmpty && stated.streets.isSubset(of: own)
       || own.isEmpty && namesStreetOrPlace && json["partOf"] == stated.json["partOf"]

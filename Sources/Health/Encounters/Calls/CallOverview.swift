@@ -42,6 +42,13 @@ extension StoreContext {
     return overview
   }
 
+  /// Lists the documents that are filed under these patient records, such as special patient notes.
+  package func documents(of patients: [ResourceID]) async throws(EncounterError) -> [ResourceID] {
+    var reader = RecordReader(self)
+    let ranges: [KeyRange] = patients.map { KeyRange(prefix: Key(Keys.filing($0) + "DocumentReference/")) }
+    return try await reader.names(in: Dictionary(uniqueKeysWithValues: Nation.allCases.map { ($0, ranges) })).map(\.id)
+  }
+
   func records(thatWrote type: String, _ id: ResourceID) async throws(EncounterError)
     -> [RequestRecord]
   {

@@ -43,12 +43,18 @@ extension StoreContext {
       else {
         return nil
       }
-      return [calls[id]?.latestPlace(among: requests.map(\.resource.json))].compactMap(\.self)
+      let own: ResourceID? = calls[id]?.latestPlace(among: requests.map(\.resource.json))
+      return [own ?? calls[id]?.visitLocation?.referenced(R4.Location.type)].compactMap(\.self)
     }
     let found = await unlessFailed {
       try await bodies(R4.Location.type, places.values.flatMap(\.self), near: home)
     }
-    return places.compactMapValues { $0.isEmpty ? "" : found?[$0[0]].map { $0.placeText ?? "" } }
+    var addresses: [ResourceID: String] = [:]
+    for (call, ids) in places {
+      let inline: String? = calls[call]?.inlineVisitPlace?.text
+      addresses[call] = ids.isEmpty ? inline ?? "" : found?[ids[0]].map { $0.placeText ?? "" } ?? inline
+    }
+    return addresses
   }
 }
 

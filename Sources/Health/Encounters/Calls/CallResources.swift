@@ -25,7 +25,7 @@ struct CallResources {
 extension StoredJSON {
   package var reference: String { "\(type)/\(id)" }
 
-  var isOpenOrder: Bool { json.isOpenOrder }
+  package var isOpenOrder: Bool { json.isOpenOrder }
 }
 
 extension JSONValue {

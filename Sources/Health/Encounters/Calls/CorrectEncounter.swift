@@ -14,15 +14,20 @@ extension AmendEncounter {
     public var reason: String
     /// Only a finished call has an outcome.
     public var outcome: Coding?
-    /// The waiting times of the call's tasks do not change.
+    /// The tasks that have waited since the old start, or since before the new one, now wait from this time.
     public var start: Instant?
     public var end: Instant?
     /// The name of the clinician who dealt with the call.
     public var clinician: String?
+    /// The ODS codes of the practices that get the message of a finished call, in place of any earlier recipients.
+    public var sendTo: [String]?
+    private var tasks: [R4.Task] = []
+
+    private enum CodingKeys: CodingKey { case encounter, reason, outcome, start, end, clinician, sendTo }
 
     public init(
       _ encounter: ResourceID, reason: String, outcome: Coding? = nil, start: Instant? = nil, end: Instant? = nil,
-      clinician: String? = nil
+      clinician: String? = nil, sendTo: [String]? = nil
     ) {
       self.encounter = encounter
       self.reason = reason
@@ -30,6 +35,7 @@ extension AmendEncounter {
       self.start = start
       self.end = end
       self.clinician = clinician
+      self.sendTo = sendTo
     }
 
     public var home: Nation? { encounter.home }
@@ -42,7 +48,9 @@ extension AmendEncounter {
       try view.requireNothingNewer(in: loaded, "corrected detail", correctedValues)
       view.note(encounter: encounter, patient: loaded.resource.patient)
       var call: R4.Encounter = try corrected(loaded.resource, view)
-      guard correctedValues(in: call) != correctedValues(in: loaded.resource) else {
+      var isChanged: Bool = correctedValues(in: call) != correctedValues(in: loaded.resource)
+      if let sendTo, try !view.isReported(loaded, to: sendTo) { isChanged = true }
+      guard isChanged else {
         return Arranged(encounter: VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version))
       }
       call.json.setExtension(R4.Encounter.correctionURL, "valueString", .string(reason))
@@ -50,7 +58,9 @@ extension AmendEncounter {
         _ = try view.forgetCall(encounter)
         try view.countCall(marks, by: encounter, since: start)
       }
-      let message: VersionedID? = loaded.resource.outcome == nil ? nil : try view.correctReport(of: loaded)
+      if let start, let old = loaded.resource.start { try view.moveWaits(of: tasks, from: old, to: start) }
+      let message: VersionedID? =
+        loaded.resource.outcome == nil && sendTo == nil ? nil : try view.correctReport(of: loaded, to: sendTo)
       return Arranged(encounter: try view.update(loaded, call), made: message.map { ["message": $0] } ?? [:])
     }
 
@@ -62,8 +72,9 @@ extension AmendEncounter {
       try view.require(
         clinician.byteCount <= TextLimit.name, "clinician", "the name must not exceed \(TextLimit.name) bytes")
       try view.require(
-        outcome != nil || start != nil || end != nil || clinician?.unlessBlank != nil, "outcome",
-        "give at least one of the outcome, the start, the end and the clinician")
+        outcome != nil || start != nil || end != nil || clinician?.unlessBlank != nil || sendTo != nil, "outcome",
+        "give at least one of the outcome, the start, the end, the clinician and the practice")
+      if let sendTo { try view.requireRecipients(sendTo, at: "sendTo") }
       try view.require(
         outcome.map { $0.system.unlessBlank != nil && $0.code.unlessBlank != nil } != false, "outcome",
         "the outcome needs a system and a code")
@@ -75,8 +86,11 @@ extension AmendEncounter {
         case .finished: nil
         case .enteredInError: "the call was entered in error, so it cannot be corrected"
         case .cancelled:
-          outcome == nil ? nil : "a cancelled call has no outcome: reopen it, and close the reopened call"
-        default: outcome == nil && end == nil ? nil : "the call is still open, so it has no outcome or end: close it"
+          outcome == nil && sendTo == nil
+            ? nil : "a cancelled call has no outcome or message: reopen it, and close the reopened call"
+        default:
+          outcome == nil && end == nil && sendTo == nil
+            ? nil : "the call is still open, so it has no outcome, end or message: close it"
         }
       if let obstacle { throw .refused(EncounterError(.invalidTransition, obstacle, about: [call.reference])) }
     }
@@ -105,6 +119,19 @@ extension AmendEncounter {
       call.fitStatusHistoryToPeriod()
       return call
     }
+  }
+}
+
+extension AmendEncounter.Correction: StagedOperation {
+  func prepared(_ reader: CheckReader) async -> Self {
+    guard start != nil, let home else { return self }
+    var prepared: Self = self
+    prepared.tasks = await reader.tasksToMove(of: encounter, in: home)
+    return prepared
+  }
+
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<Arranged>) async {
+    await reader.updateTasks(of: &performed, priority: nil, request)
   }
 }
 

@@ -40,8 +40,7 @@ public struct CloseEncounter: EncounterOperation {
     let about = JSONValue.reference(R4.Encounter.type, encounter)
     var recipients: [String] = []
     if case .send(let to) = message {
-      try view.require(
-        !to.isEmpty && to.allSatisfy(Service.isCode), "message", "give at least one recipient, each as an ODS code")
+      try view.requireRecipients(to, at: "message")
       recipients = to
     }
     var communication = R4.Communication(

@@ -37,6 +37,7 @@ extension MoveEncounter.Step {
 public struct TransferCare: EncounterOperation {
   public static let name = "transferCare"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
+  static let referral: JSONValue = .concept("http://snomed.info/sct", "3457005", "Patient referral")
   public var encounter: ResourceID
   public var service: Service
   public var reason: String
@@ -51,7 +52,7 @@ public struct TransferCare: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Arranged {
     let (loaded, _) = try view.encounter(encounter, .arrange)
-    let code = JSONValue.concept("http://snomed.info/sct", "3457005", "Patient referral")
+    let code: JSONValue = Self.referral
     var request = R4.ServiceRequest(
       encounter: encounter, patient: loaded.resource.json["subject"], code: code, performer: service, at: view.at)
     request.json.setMember("reasonCode", to: [["text": .string(reason)]])

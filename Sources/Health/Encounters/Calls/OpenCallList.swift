@@ -46,6 +46,8 @@ package struct OpenCallList: Sendable {
     package var work: [Work] = []
     /// Whether nothing is waiting, and the help that the call's triage needs was never requested.
     package var lacksHelp: Bool = false
+    /// Whether the call never had a task, and its sender has stored an open request.
+    package var hasOpenRequest: Bool = false
   }
 
   private struct Ending: Sendable {
@@ -54,6 +56,7 @@ package struct OpenCallList: Sendable {
     /// The tasks that were open then. If those change, the ended ones must be read again.
     var open: [ResourceID]
     var refresh: Int
+    var hasOpenRequest: Bool
   }
 
   /// Stood-down calls come latest first, so that a new one is always on the first page. Calls that lack help
@@ -71,7 +74,7 @@ package struct OpenCallList: Sendable {
 
   /// The ranges of the service's nation that a viewer needs permission to read.
   package static func ranges(of service: Service) -> [KeyRange] {
-    [Keys.openEncounters(service.code), KeyRange(prefix: "ix/open/"), KeyRange(prefix: "r/Task/")]
+    [Keys.openEncounters(service.code), Keys.allOpenWork, KeyRange(prefix: "r/Task/")]
   }
 
   /// - Parameter shown: the ids of the calls that the service's dispatch queue and units show.
@@ -96,11 +99,13 @@ package struct OpenCallList: Sendable {
       }
       guard waiting.isEmpty else { return Row(call: call, state: .withService, work: waiting) }
       return Row(
-        call: call, state: endings[call.encounter] == nil ? .unread : .nothingWaiting, work: Array(ended.prefix(1)))
+        call: call, state: endings[call.encounter] == nil ? .unread : .nothingWaiting, work: Array(ended.prefix(1)),
+        hasOpenRequest: endings[call.encounter]?.hasOpenRequest == true)
     }
     await markLackOfHelp(near: service.nation, in: store)
     func order(_ row: Row) -> (State, Int64) {
       if row.state == .stoodDown { return (row.state, -row.work[0].end.milliseconds) }
+      if row.hasOpenRequest { return (row.state, Int64(min(row.call.rank.orLeastUrgent, Priority.clinicianCallbackRank))) }
       return (row.state, row.work.isEmpty || row.lacksHelp ? Int64(row.call.rank.orLeastUrgent) : .max)
     }
     rows.sort { order($0) < order($1) }
@@ -141,16 +146,20 @@ package struct OpenCallList: Sendable {
     // The service's own nation comes first, so that an unreachable one cannot use up its time.
     for home in [nation] + Nation.allCases.filter({ $0 != nation }) {
       let patience: Deadline = home == nation ? store.clock : Deadline(min(store.timeout, .seconds(1)))
-      let read: [ResourceID: [Work]] = await Set(due.filter { homeOf($0) == home }).results { call in
+      let read: [ResourceID: ([Work], Bool)] = await Set(due.filter { homeOf($0) == home }).results { call in
         guard patience.left != nil,
           let tasks = await store.unlessFailed({ try await store.within(patience).tasks(of: call, in: home) })
         else { return nil }
-        return tasks.work(of: Array(tasks.byID.keys))
+        guard tasks.byID.isEmpty else { return tasks.work(of: Array(tasks.byID.keys)).map { ($0, false) } }
+        return await store.unlessFailed {
+          let requests = try await store.within(patience).resources(R4.ServiceRequest.self, of: call, in: home)
+          return ([], requests.contains(where: \.resource.isOutsideQueues))
+        }
       }
-      for (call, work) in read {
+      for (call, (work, hasOpenRequest)) in read {
         // A task that is open by now began during this refresh, so the next one shows it.
         let ended: [Work] = work.filter { !$0.status.isOpen }.sorted { $0.end > $1.end }
-        endings[call] = Ending(work: ended, open: idle[call] ?? [], refresh: refreshCount)
+        endings[call] = Ending(work: ended, open: idle[call] ?? [], refresh: refreshCount, hasOpenRequest: hasOpenRequest)
       }
     }
   }

@@ -19,6 +19,36 @@ extension R4.Task {
   }
 }
 
+extension R4.Task {
+  /// Moves the start of the wait, and with it each deadline that follows from the priority. A callback's stated time
+  /// stays.
+  fileprivate mutating func restartClock(from old: Instant, to new: Instant) {
+    let target: Int64? = input("priority")?["valueCodeableConcept"]?.statedPriority?.targetSeconds
+    func moved(_ due: Instant) -> Instant {
+      let followsStart: Bool = kind == .dispatch || target.map { old.adding(seconds: $0) } == due
+      return followsStart ? due.adding(milliseconds: new.milliseconds - old.milliseconds) : due
+    }
+    if let originalDeadline {
+      setOriginalDeadline(moved(originalDeadline))
+      setClock(start: new, deadline: deadline)
+    } else {
+      setClock(start: new, deadline: deadline.map(moved))
+    }
+  }
+}
+
+extension CheckReader {
+  /// Reads a call's own tasks, also those that have ended, because response times are measured from their waits.
+  func tasksToMove(of call: ResourceID, in home: Nation) async -> [R4.Task] {
+    await read(.waitsToMove) { try await $0.resources(R4.Task.self, of: call, in: home).map(\.resource) }.value ?? []
+  }
+}
+
+extension Check {
+  fileprivate static let waitsToMove: Check = Check(
+    subject: "the tasks that wait from the call's start", advice: "look at their places in the queue")
+}
+
 extension DecisionView {
   /// How long after a task has ended its wait still counts for a reopened call.
   private static let reopeningSecondsMax: Int64 = 12 * 3_600
@@ -43,6 +73,28 @@ extension DecisionView {
       last.encounter == task.encounter || at.seconds(since: last.changed ?? at) <= Self.reopeningSecondsMax
     else { return }
     task.takeWaitingTime(of: [last])
+  }
+
+  /// Moves the tasks' waiting times after their call's start was corrected.
+  ///
+  /// A task moves if it has waited since the old start, or would otherwise have waited before the call began. One that
+  /// has the longer wait of a duplicate or an earlier call keeps it.
+  mutating func moveWaits(of tasks: [R4.Task], from old: Instant, to new: Instant) throws(DecisionStop) {
+    let moved: ClosedRange<Instant> =
+      old.adding(seconds: -Self.clockSlackSeconds)...max(old.adding(seconds: Self.clockSlackSeconds), new)
+    for case let id? in tasks.filter({ $0.clockStart.map(moved.contains) == true }).map(\.id) where old != new {
+      guard let task = try loadUnlessDamaged(R4.Task.self, id), let start = task.resource.clockStart else { continue }
+      var changed: R4.Task = task.resource
+      changed.restartClock(from: start, to: min(new, now))
+      try update(task, changed)
+      guard let successor = changed.successor else { continue }
+      guard new > start else {
+        postponeOnce(.update(task: successor))
+        continue
+      }
+      let text: String = "the task that another nation has taken over keeps its longer wait: tell that service"
+      warnings.append(EncounterWarning(.notUpdated, text, about: ["\(R4.Task.type)/\(successor)"]))
+    }
   }
 
   /// Gives each open task of a call the waiting time of the `unserved` tasks for the same work. The patient has rung

@@ -48,13 +48,16 @@ extension R4.Task {
   /// Records on the task that a unit has reached the patient, because a unit's own status is removed when it leaves.
   mutating func setReached(_ isSo: Bool) { json.setExtension(Self.reachedURL, "valueBoolean", isSo ? true : nil) }
 
+  /// Takes back an arrival. A completed task says so explicitly, because it otherwise counts as served.
+  mutating func setNotReached() { json.setExtension(Self.reachedURL, "valueBoolean", status == .completed ? false : nil) }
+
   /// The unit whose `clear` returned the task to the queue, until another is sent.
   var clearedUnit: String? {
     get { json.extension(Self.clearedURL)?["valueString"]?.string }
     set { json.setExtension(Self.clearedURL, "valueString", .text(newValue)) }
   }
 
-  /// Whether the task was stood down or rejected, or an earlier release completed it with no unit on scene.
+  /// Whether the task was stood down or rejected, or completed with no unit on scene.
   var hasEndedInVain: Bool {
     guard status == .completed else { return status?.isOpen == false }
     return json.extension(Self.reachedURL)?["valueBoolean"] == false

@@ -5,46 +5,61 @@ extension R4.Task {
   /// A unit's status that was entered afterwards with its true time.
   package struct MissedStatus: Hashable, Sendable {
     package var callsign: String
-    package var status: UnitStatus
+    /// Nil for the time at which the unit was sent.
+    package var status: UnitStatus?
     package var at: Instant
     /// The ODS code of the unit's service. Nil in an entry of an earlier release.
     var service: String?
 
-    package var words: String { "\(callsign) was \(status.rawValue)" }
+    package var words: String { "\(callsign) was \(Attendance.name(of: status))" }
   }
 
   private static let missedURL: String = Vocabulary.extensionBase + "missed-status"
+  private static let withdrawnURL: String = Vocabulary.extensionBase + "withdrawn-status"
 
   /// In the order of their entry.
-  package var missedStatuses: [MissedStatus] { json.elements("extension").compactMap(Self.missedStatus) }
+  package var missedStatuses: [MissedStatus] { json.elements("extension").compactMap { Self.status(in: $0) } }
+  /// The false statuses, each with the time of its withdrawal.
+  package var withdrawnStatuses: [MissedStatus] {
+    json.elements("extension").compactMap { Self.status(in: $0, under: Self.withdrawnURL) }
+  }
 
-  private static func missedStatus(_ entry: JSONValue) -> MissedStatus? {
-    guard entry["url"]?.string == missedURL, let callsign = entry.extension("callsign")?["valueString"]?.string,
-      let status = entry.extension("status")?["valueCode"]?.string.flatMap({ UnitStatus(rawValue: $0) }),
+  private static func status(in entry: JSONValue, under url: String = missedURL) -> MissedStatus? {
+    guard entry["url"]?.string == url, let callsign = entry.extension("callsign")?["valueString"]?.string,
+      let code = entry.extension("status")?["valueCode"]?.string,
+      let place = Attendance.steps.firstIndex(where: { Attendance.name(of: $0) == code }),
       let time = entry.extension("at")?["valueInstant"]?.instant
     else { return nil }
     return MissedStatus(
-      callsign: callsign, status: status, at: time, service: entry.extension("service")?["valueString"]?.string)
+      callsign: callsign, status: Attendance.steps[place], at: time,
+      service: entry.extension("service")?["valueString"]?.string)
   }
 
-  /// Replaces an earlier entry for the same unit and status, so that a mistyped time can be corrected.
-  fileprivate mutating func add(_ missed: MissedStatus) {
+  /// Replaces an earlier entry or withdrawal of the same unit and status, so that a mistake can be corrected.
+  mutating func add(_ missed: MissedStatus, isWithdrawal: Bool = false) {
     let others: [JSONValue] = json.elements("extension").filter { entry in
-      guard let old = Self.missedStatus(entry), old.callsign == missed.callsign else { return true }
+      guard let old = Self.status(in: entry) ?? Self.status(in: entry, under: Self.withdrawnURL),
+        old.callsign == missed.callsign
+      else { return true }
       let oldService: String? = old.service ?? service
       return old.status != missed.status || oldService != missed.service
     }
     let parts: JSONValue = [
       ["url": "callsign", "valueString": .string(missed.callsign)],
-      ["url": "status", "valueCode": .string(missed.status.rawValue)],
+      ["url": "status", "valueCode": .string(Attendance.name(of: missed.status))],
       ["url": "at", "valueInstant": .instant(missed.at)],
       ["url": "service", "valueString": .string(missed.service ?? "")],
     ]
-    json.setMember("extension", to: .array(others + [["url": .string(Self.missedURL), "extension": parts]]))
+    let url: String = isWithdrawal ? Self.withdrawnURL : Self.missedURL
+    json.setMember("extension", to: .array(others + [["url": .string(url), "extension": parts]]))
+  }
+
+  fileprivate func missed(_ status: UnitStatus?, by unit: Unit) -> MissedStatus? {
+    missedStatuses.last { $0.status == status && $0.service == unit.service.code && unit.answers(to: $0.callsign) }
   }
 
   /// The service is compared too, because mutual aid changes a task's service, and two services can use one callsign.
-  fileprivate func member(_ unit: Unit) -> Supporter? {
+  func member(_ unit: Unit) -> Supporter? {
     guard unit.service.code == service else { return nil }
     return crew.first { $0.callsign == unit.callsign } ?? crew.first { unit.answers(to: $0.callsign) }
   }
@@ -75,7 +90,9 @@ extension UpdateUnitStatus {
       R4.Task.MissedStatus(callsign: passed.callsign, status: status, at: view.at, service: unit.service.code))
     if status.hasReachedPatient { changed.setReached(true) }
     if passed.isPresentStatus { changed.noteStatusTime(of: unit, view.at) }
-    if status.hasReachedPatient, unit.answers(to: changed.clearedUnit), changed.intent == nil,
+    if passed.isPastJob, status == .clear, changed.status?.isQueued == true { changed.clearedUnit = passed.callsign }
+    let mayComplete: Bool = status.hasReachedPatient || passed.isPastJob && changed.hasReachedPatient
+    if mayComplete, unit.answers(to: changed.clearedUnit), changed.intent == nil,
       let completed = changed.status.flatMap({ LifeCycles.dispatch.next($0, .missedArrival) })
     {
       try attend(&view, changed)
@@ -86,7 +103,20 @@ extension UpdateUnitStatus {
       changed.endLease()
       changed.setStatus(completed, at: passed.next ?? view.at)
     }
+    if changed.status?.isQueued == true { warnOfWaiting(loaded.reference, isPastJob: passed.isPastJob, &view) }
     return try view.update(loaded, changed)
+  }
+
+  private func warnOfWaiting(_ task: String, isPastJob: Bool, _ view: inout DecisionView) {
+    if isPastJob, status == .clear {
+      let text: String = "no unit has reached the patient, so the task still waits: enter the arrival with its time"
+      view.warnings.append(EncounterWarning(.notReached, text, about: [task]))
+    } else if !isPastJob, status.hasReachedPatient {
+      let text: String =
+        "the patient now counts as reached, although the task still waits for a unit. "
+        + "If this unit never arrived, withdraw the status"
+      view.warnings.append(EncounterWarning(.contradiction, text, about: [task]))
+    }
   }
 
   private struct PassedStatus {
@@ -95,6 +125,8 @@ extension UpdateUnitStatus {
     /// The time of whatever came after the status, if that is known.
     var next: Instant?
     var isPresentStatus: Bool = false
+    /// Whether the unit was entered as sent while it was on a later task, so that it never joined this task's crew.
+    var isPastJob: Bool = false
   }
 
   private func passedStatus(of loaded: Loaded<R4.Task>, _ view: inout DecisionView) throws(DecisionStop)
@@ -102,7 +134,11 @@ extension UpdateUnitStatus {
   {
     let task: R4.Task = loaded.resource
     if let left = try earlierAttendance(on: loaded, &view) { return left }
-    guard let member = task.member(unit) else { return nil }
+    guard let member = task.member(unit) else {
+      guard let sent = task.missed(nil, by: unit) else { return nil }
+      let end: Instant? = status == .clear ? nil : task.missed(.clear, by: unit)?.at
+      return PassedStatus(callsign: sent.callsign, next: end, isPastJob: true)
+    }
     let order: Int = member.status?.order ?? -1
     if status.order < order {
       return PassedStatus(callsign: member.callsign, next: task.statusTime(of: member.callsign))

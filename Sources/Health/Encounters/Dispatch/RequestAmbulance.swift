@@ -83,6 +83,9 @@ public struct RequestAmbulance: EncounterOperation {
     if let known = try view.place(of: call, requests: earlier),
       try view.loadUnlessDamaged(R4.Location.self, known)?.resource.isEmpty == false
     {
+      if let corrected = try view.correctedVisitPlace(of: call, since: known) {
+        return try view.createInMinute(corrected, role: "location")
+      }
       return VersionedID(type: R4.Location.type, id: known, version: 1)
     }
     view.warnings.append(

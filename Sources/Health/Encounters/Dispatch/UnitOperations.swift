@@ -1,5 +1,8 @@
 /// Allocates a unit (an ambulance or responder) to a task. A unit can be on only one task at a time. A task has one
 /// leading unit, and any others support it.
+///
+/// A request from paper corrects the time of a unit that was sent already. It can also name a unit that has since been
+/// sent to another task, and then only records the time.
 public struct AllocateUnit: EncounterOperation {
   public static let name = "allocateUnit"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
@@ -24,6 +27,7 @@ public struct AllocateUnit: EncounterOperation {
     // Fetch the task, and the assignment rows for every spelling of the unit's callsign, in one round trip.
     try view.need(
       R4.Task.type, task, likelyAbsent: unit.spellings.map { Keys.task(ofUnit: $0, service: unit.service.code) })
+    if let recorded = try recordIfPast(&view) { return recorded }
     let (loaded, status) = try view.dispatch(task, part == .lead ? .allocate : .support)
     try view.require(
       unit.service.nation == view.home && unit.service.code == loaded.resource.service, "unit",
@@ -155,7 +159,7 @@ public struct UpdateUnitStatus: EncounterOperation {
         .invalidTransition,
         "cannot set the unit's status to '\(status.rawValue)': "
           + "it is already '\(before.rawValue)', and can only move forward. "
-          + "To enter a missed status, give the time at which it happened. If the last status was wrong, reject the task for this unit and allocate it again",
+          + "To enter a missed status, give the time at which it happened. If the last status was wrong, withdraw it",
         about: [about]))
   }
 }

@@ -132,6 +132,7 @@ package enum Keys {
   package static func ofEncounter(_ encounter: ResourceID) -> KeyRange { KeyRange(prefix: Key("ix/enc/\(encounter)/")) }
   /// What is still to be done for an encounter, and what other nations' services took over.
   static func openWork(_ encounter: ResourceID) -> Key { Key("ix/open/\(encounter)") }
+  static let allOpenWork = KeyRange(prefix: Key("ix/open/"))
   /// Encounters of a patient, latest first.
   static func ofPatient(_ patient: ResourceID, _ start: Instant?, _ encounter: ResourceID) -> Key {
     Key("ix/pat/\(patient)/\(start?.reverseSortText ?? unknown)/\(encounter)")

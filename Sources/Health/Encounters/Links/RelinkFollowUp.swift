@@ -65,8 +65,8 @@ struct RelinkFollowUp {
     let left = parts.unread.map(\.description) + failures.keys + outdated.map(\.reference).filter(held.contains)
     warn(
       "these resources may still refer to the previous patient, although lists show the correct one. "
-        + "Recording a dispense or attendance corrects them. To correct them now, run "
-        + "'quartet encounters finish-links' with a role that has permission to change them", left.sorted())
+        + "Recording a dispense or attendance corrects them. Otherwise an administrator can: "
+        + "pass this warning on", left.sorted())
   }
 
   /// Returns the prescription items and messages that name the right patient, but whose first version named another

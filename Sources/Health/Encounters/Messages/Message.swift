@@ -33,6 +33,8 @@ extension R4 {
     /// When the next attempt to send the message is due.
     public var due: Instant? { json.extension(Self.dueURL)?["valueInstant"]?.instant }
     public var lease: Lease? { Lease(json) }
+    /// The recipients' ODS codes.
+    package var recipients: [String] { json.elements("recipient").compactMap(\.organisationCode) }
 
     /// The action that a message about an order requests. It is stored explicitly, because the order's status may have
     /// changed by the time the message is sent.
@@ -49,7 +51,7 @@ extension R4 {
     var topic: RequestedAction? { json["topic"]?.code(in: Vocabulary.topic).flatMap { RequestedAction(rawValue: $0) } }
 
     /// True if the message tells the patient's practice of the call.
-    var isReport: Bool { channel == .postEvent && (json["topic"] == nil || topic == .correctEncounter) }
+    package var isReport: Bool { channel == .postEvent && (json["topic"] == nil || topic == .correctEncounter) }
 
     /// True if the message must not be sent once its call is entered in error. Cancellations and corrections of orders
     /// are still sent.

@@ -23,14 +23,14 @@ extension JSONValue {
 
   private var isHomeTag: Bool { self["system"]?.string == Vocabulary.homeTag }
 
-  /// The resource without what ``exported(from:head:)`` sets.
+  /// The resource without what an export adds: `meta`'s fields, and a task's attendances.
   package var withoutExportMeta: JSONValue {
     guard var meta = self["meta"], meta.members != nil else { return self }
     for field in ["versionId", "lastUpdated"] { meta.setMember(field, to: nil) }
     if let tags = meta["tag"]?.array?.filter({ !$0.isHomeTag }) {
       meta.setMember("tag", to: tags.isEmpty ? Optional.none : .array(tags))
     }
-    var resource: JSONValue = self
+    var resource: JSONValue = R4.Task(json: self)?.stating([]).json ?? self
     resource.setMember("meta", to: meta == [:] ? Optional.none : meta)
     return resource
   }

@@ -13,19 +13,29 @@ extension StoreResources {
   }
 
   func prepared(_ reader: CheckReader) async -> StoreResources {
+    var prepared: StoreResources = self
+    if senderImport != nil, replaces {
+      let sent: [(id: ResourceID, json: JSONValue)] = resources.compactMap { json in
+        ResourceID(json["id"]?.string ?? "", at: nation).map { ($0, json) }
+      }
+      prepared.mirrored = await MirroredCalls(sent, in: nation, reader)
+    }
     let parts: [StoredJSON] = resources.compactMap { json in
       guard let type = json.resourceType, let id = ResourceID(json["id"]?.string ?? "", at: nation),
         json.encounterReferred != nil, PatientReference(in: json)?.record != nil
       else { return nil }
       return StoredJSON(type: type, id: id, nation: nation, json: json)
     }
-    guard !parts.isEmpty else { return self }
+    guard !parts.isEmpty else { return prepared }
     let found = await reader.read(.callOfOtherPatient, about: parts.prefix(1).map(\.reference)) {
       try await misfiled(among: parts, in: $0)
     }
-    var prepared: StoreResources = self
     prepared.misfiled = found.value ?? [:]
     return prepared
+  }
+
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<Written>) async {
+    await reader.followMirroredCalls(&performed, request)
   }
 
   private func misfiled(among parts: [StoredJSON], in store: StoreContext)

@@ -29,6 +29,7 @@ public struct StoreResources: EncounterOperation {
   var isLive: Bool = false
   /// The resources, as `Type/id`, that name one patient but a call of another, each with that call.
   var misfiled: [String: ResourceID] = [:]
+  var mirrored: MirroredCalls = MirroredCalls()
 
   private enum CodingKeys: CodingKey {
     case nation, resources, replaces, links, additions, dispensed, sender, senderImport
@@ -86,6 +87,7 @@ public struct StoreResources: EncounterOperation {
     let written: [VersionedID] =
       if let senderImport { try senderImport.store(items, of: self, &view) } else { try store(items, &view) }
     try requireOwnCalls(view)
+    if senderImport != nil { try mirrored.apply(&view) }
     return Written(written)
   }
 

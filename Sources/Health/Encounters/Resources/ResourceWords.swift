@@ -41,6 +41,13 @@ extension JSONValue {
       .compactMap { $0["value"]?.string }
   }
 
+  /// A Patient's current home address as one line.
+  package var homeAddress: String? {
+    let current: [JSONValue] = elements("address").filter { $0["use"] != "old" && $0["period"]?["end"] == nil }
+    let home: JSONValue? = current.first { $0["use"] == "home" } ?? current.first { $0["use"] == nil }
+    return home.flatMap { (["address": $0] as JSONValue).placeText }
+  }
+
   /// Returns nil for no elements, because FHIR allows no empty array.
   package static func list(_ elements: [JSONValue]) -> JSONValue? { elements.isEmpty ? nil : .array(elements) }
 

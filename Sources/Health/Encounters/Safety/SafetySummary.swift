@@ -66,6 +66,8 @@ extension PatientRecord {
       return Set(owners + [patient].compactMap(\.self)).sorted()
     }
 
+    package var certainRecords: [ResourceID] { related.map(\.id).filter { !possibleRecords.contains($0) } }
+
     var activeAllergies: [RecordEntry] { allergyEntries.filter { $0.activeAllergy != nil } }
 
     /// Withholds the flags, medicines and earlier calls, and adds a ``Gap`` with `reason` for each of these sections.

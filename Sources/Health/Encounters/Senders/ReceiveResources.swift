@@ -50,6 +50,7 @@ package struct ReceiveResources: EncounterOperation {
   package var entries: [Entry] = []
   package var warnings: [EncounterWarning] = []
   private var mayChangeKeptPatients: Bool = true
+  private var mirrored: MirroredCalls = MirroredCalls()
 
   private enum CodingKeys: CodingKey { case sent, sender }
 
@@ -116,6 +117,7 @@ package struct ReceiveResources: EncounterOperation {
     for staged in view.staged { try view.check(received: staged) }
     for (entry, stored) in kept { try keep(patient: entry, stored, &view) }
     try view.linkIdentifiers()
+    try mirrored.apply(&view)
     return names.map { name in view.current(written.first { $0.reference == name.reference } ?? name) }
   }
 
@@ -205,10 +207,23 @@ extension ReceiveResources: StagedOperation {
   /// patient's numbers have already been looked up.
   private var replacedPatient: Entry? { entries.first { $0.action == .replace && $0.type == R4.Patient.type } }
 
+  func prepared(_ reader: CheckReader) async -> ReceiveResources {
+    guard let home else { return self }
+    var prepared: ReceiveResources = self
+    prepared.mirrored = await MirroredCalls(
+      entries.filter { $0.action == .replace }.map { ($0.record, $0.json) }, in: home, reader)
+    return prepared
+  }
+
+  func followUp(_ reader: CheckReader, _ request: Request, _ performed: inout Performed<Written>) async {
+    await reader.followMirroredCalls(&performed, request)
+  }
+
   func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
-    guard error.code == .unauthorised, mayChangeKeptPatients,
-      entries.contains(where: { $0.type == R4.Patient.type && $0.action != .create })
-    else { return nil }
+    guard error.code == .unauthorised else { return nil }
+    guard mayChangeKeptPatients, entries.contains(where: { $0.type == R4.Patient.type && $0.action != .create }) else {
+      return minimal(request, if: entries.contains { $0.action == .replace })
+    }
     var lesser: ReceiveResources = self
     lesser.mayChangeKeptPatients = false
     return (lesser, request)

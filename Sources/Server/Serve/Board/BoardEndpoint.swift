@@ -102,7 +102,10 @@ final class BoardEndpoint: Sendable {
         silent.append(.string("\(nation)"))
       }
     }
-    return ["queues": .array(queues), "silent": .array(silent), "refused": .array(refused)]
+    let mayDispense: Bool = Nation.allCases.contains { call.pass?.writes(R4.MedicationDispense.type, in: $0) != false }
+    return [
+      "queues": .array(queues), "silent": .array(silent), "refused": .array(refused), "may_dispense": .bool(mayDispense),
+    ]
   }
 
   /// Answers `Task/$feed`, from the same stream of views that the service's boards receive.

@@ -9,14 +9,14 @@ import QuartetJSON
 /// Each part is read separately, with the caller's permissions. A part that cannot be shown carries the reason, so that
 /// it is never mistaken for "nothing recorded".
 struct CallDetailsBuilder: Sendable {
-  private let call: RequestContext
+  let call: RequestContext
 
-  private static let patience: Interval = .seconds(2)
+  static let patience: Interval = .seconds(2)
   private static let versionsMax: UInt64 = 100
   private static let mergesMax: Int = 8
   private static let restricted: JSONValue = ["missing": "restricted"]
   private static let noHistory: JSONValue = ["versions": [], "is_whole": true]
-  private static let unchecked: JSONValue = ["missing": "unchecked"]
+  static let unchecked: JSONValue = ["missing": "unchecked"]
 
   init(_ call: RequestContext) { self.call = call }
 
@@ -43,12 +43,18 @@ struct CallDetailsBuilder: Sendable {
       let store = call.cluster.guarded(by: call.pass).observed().store
       async let reading = store.within(Self.patience).overview(
         of: encounter.name.id, task: task == nil ? nil : current.name.id)
+      async let visiting = visit(of: encounter)
       json = await person(in: encounter, hasMoved: task?.movedTo != nil, mask: mask, shown: &subjects)
       let overview = await reading
       json.setMember("call", to: Self.describe(encounter, overview))
       let isHidden = json["patient"]?["missing"] != nil
       json.setMember("others", to: isHidden ? json["patient"] : overview.lines(besides: current.name.id))
-      if !isHidden { json.setMember("earlier", to: await part { try await corrected(in: encounter, overview, $0) }) }
+      json.setMember("may_write", to: writableTypes(in: encounter.name.id.home))
+      if !isHidden {
+        json.setMember("earlier", to: await part { try await corrected(in: encounter, overview, $0) })
+        json.setMember("orders", to: Self.orders(in: overview))
+        json.setMember("visit", to: await visiting)
+      }
       // Filter the ids that a warning lists. A warning about joining duplicate calls may name a restricted patient,
       // whose connection to this call must not be revealed.
       func isShown(_ name: String) -> Bool {
@@ -119,14 +125,21 @@ struct CallDetailsBuilder: Sendable {
     }
     let open: [R4.Task] = overview.parts.compactMap { R4.Task(json: $0.json) }.filter { $0.status?.isOpen == true }
     guard let encounter = R4.Encounter(json: stored.json) else { return [:] }
-    let triage = [encounter.disposition, stored.json["priority"]?["coding"]?[0]?["code"]?.string].compactMap(\.self)
+    let coding: JSONValue? = stored.json["priority"]?["coding"]?[0]
+    let priority: String? = (stored.json["priority"]?["text"] ?? coding?["display"] ?? coding?["code"])?.string
+    let triage = [encounter.disposition, priority].compactMap(\.self)
+    let reports: [R4.Communication] = overview.parts.compactMap { R4.Communication(json: $0.json) }.filter(\.isReport)
+    let told: [String] = reports.filter { $0.status?.isQueued == true || $0.status == .completed }.flatMap(\.recipients)
     return .object(present: [
       "id": .string(stored.name.id.text), "service": .text(encounter.service),
       "is_open": .bool(encounter.status?.isTerminal != true),
       "patient": .text(encounter.patient?.text), "ambulance_service": .text(ambulance.first),
       "is_callers_record": .bool(caller != nil && caller == encounter.patient),
       "needs": .array(open.compactMap { .text($0.need) }), "repeat_caller": .text(encounter.repeatCaller?.rawValue),
-      "triage": .text(triage.joined(separator: ", ").unlessBlank),
+      "triage": .text(triage.joined(separator: ", ").unlessBlank), "status": .text(encounter.status?.rawValue),
+      "start": encounter.start.map { .integer($0.milliseconds) },
+      "has_tasks": .bool(overview.parts.contains { R4.Task(json: $0.json)?.kind != nil }),
+      "told": .array(Set(told).sorted().map { .string($0) }),
     ])
   }
 
@@ -138,7 +151,7 @@ struct CallDetailsBuilder: Sendable {
     try await (cluster ?? call.cluster).guarded(by: call.pass).whole(body)
   }
 
-  private func part(_ body: (StoreContext) async throws -> JSONValue) async -> JSONValue {
+  func part(_ body: (StoreContext) async throws -> JSONValue) async -> JSONValue {
     do { return try await read(body) } catch { return Self.missing(error) }
   }
 
@@ -146,7 +159,7 @@ struct CallDetailsBuilder: Sendable {
     Problem(error).status == .forbidden ? ["missing": "withheld"] : unchecked
   }
 
-  private func stored(_ type: String, _ id: ResourceID, near nation: Nation?, in store: StoreContext) async throws
+  func stored(_ type: String, _ id: ResourceID, near nation: Nation?, in store: StoreContext) async throws
     -> StoredVersion
   {
     // Ids that Quartet generates say which nation stores the resource (`home`), but imported ids do not. For those, try
@@ -233,6 +246,7 @@ struct CallDetailsBuilder: Sendable {
       shown += found.records.map { .patient($0, near: $0.home ?? .england) }
     }
     guard hidden == nil else { return json }
+    async let documents = documents(of: [found.patient].compactMap(\.self) + records.compactMap(\.id) + found.certainRecords)
     let amended = R4.Encounter(json: encounter.json)
     let notes = (amended?.notes ?? []).map {
       JSONValue.object(present: [
@@ -249,6 +263,7 @@ struct CallDetailsBuilder: Sendable {
     json.setMember("has_possible_flags", to: .bool(found.hasPossibleFlags))
     json.setMember("medicines", to: found.boardMedicines)
     json.setMember("recent_calls", to: found.boardCalls)
+    json.setMember("documents", to: await documents)
     return json
   }
 
@@ -322,6 +337,7 @@ struct CallDetailsBuilder: Sendable {
     }
     var json = records.last.map(identity) ?? [:]
     json.setMember("phones", to: .array(phones))
+    json.setMember("home", to: .text(patient.homeAddress))
     json.setMember("caller_missing", to: caller?["missing"])
     json.setMember("practice", to: .text(patient.elements("generalPractitioner").compactMap(\.organisationCode).first))
     return json
@@ -333,7 +349,11 @@ struct CallDetailsBuilder: Sendable {
     let last = current.name.version
     let first = last > Self.versionsMax ? last - Self.versionsMax + 1 : 1
     let versions = try await store.within(Self.patience).versions(Array(first...last), upTo: current)
-    return ["versions": .array(versions.map(Self.state)), "is_whole": .bool(versions.count == last)]
+    let isWhole: Bool = versions.count == last
+    return .object(present: [
+      "versions": .array(versions.map(Self.state)), "is_whole": .bool(isWhole),
+      "attendances": isWhole ? Self.attendances(in: versions) : nil,
+    ])
   }
 
   /// Lists the values that amendments have replaced, newest first, so that an amendment of the wrong call can be
@@ -382,6 +402,8 @@ struct CallDetailsBuilder: Sendable {
       "successor": .text(task.successor?.text), "label": .text(task.label),
       "missed": .text(task.missedStatuses.last?.words),
       "missed_at": task.missedStatuses.last.map { .integer($0.at.milliseconds) },
+      "withdrawn": .text(task.withdrawnStatuses.last?.words),
+      "withdrawn_at": task.withdrawnStatuses.last.map { .integer($0.at.milliseconds) },
       "reason": .text(task.json["statusReason"]?["text"]?.string),
       "outcome": .text(task.json["output"]?[0]?["valueString"]?.string),
     ])

@@ -81,6 +81,7 @@ struct OtherCalls: Sendable {
       "state": .string(state), "status": .string(row.call.status.rawValue), "rank": row.call.rank.map { .integer($0) },
       "start": row.call.isStartKnown ? .integer(row.call.start.milliseconds) : nil, "complaint": complaint,
       "tasks": .array(tasks), "lacks_help": row.lacksHelp ? true : nil,
+      "has_open_request": row.hasOpenRequest ? true : nil,
     ])
   }
 }

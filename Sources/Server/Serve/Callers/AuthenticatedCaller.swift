@@ -46,6 +46,12 @@ struct AuthenticatedCaller: Sendable {
     }
   }
 
+  /// Whether the caller may write resources of this type. The board offers only the actions that it may take.
+  func writes(_ type: String, in nation: Nation) -> Bool {
+    let put: Transaction = Transaction(success: [.put(key: Key("r/\(type)/any"), value: Value([]), wantsPrevious: false)])
+    return refusal(of: .write(.transaction(put)), in: "\(nation)") == nil
+  }
+
   private func failure(of act: AccessRules.Act, in keyspace: String, under rules: AccessRules) -> Failure? {
     // The access rules allow a request's record to be overwritten if it is a placeholder that a restore wrote, which
     // they recognise by its revision. This server does not know the restore's revisions, so it accepts any. The leader

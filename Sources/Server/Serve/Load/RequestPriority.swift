@@ -18,7 +18,7 @@ enum RequestPriority: Comparable, Sendable {
     case .liveness, .readiness, .metrics: self = .operation
     case .boardFile, .boardServers, .boardCluster, .boardQueues, .boardCall, .boardEvents, .feed: self = .urgentRead
     case .boardSession: self = .write
-    case .redirect, .unknown: self = .read
+    case .redirect, .boardReport, .unknown: self = .read
     }
   }
 

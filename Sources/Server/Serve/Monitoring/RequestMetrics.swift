@@ -42,7 +42,7 @@ final class RequestMetrics: Sendable {
     if incoming.poll != nil { return "poll" }
     switch incoming.route {
     case .fhir: return incoming.request.method == .options ? nil : fhirOperation(of: incoming.request)
-    case .boardQueues, .boardCall, .boardSession: return "board"
+    case .boardQueues, .boardCall, .boardSession, .boardReport: return "board"
     default: return nil
     }
   }

@@ -39,6 +39,8 @@ struct FHIRReader: Sendable {
   let timeout: Interval
   /// The unreachable nations that this response leaves out, because the caller accepts a partial result.
   var silent: [Nation] = []
+  /// Whether each ambulance task gets its units' times. That takes its history, so polls of a queue do without.
+  var addsAttendances: Bool = false
 
   /// The store with the caller's permissions, for queries that name their own gaps. ``store`` would fail the request.
   var tolerant: StoreContext { unpinned.guarded(by: call.pass).observed().store }
@@ -47,6 +49,12 @@ struct FHIRReader: Sendable {
   var scanning: FHIRReader {
     var reader: FHIRReader = self
     reader.store = store.allowingEachRead(timeout)
+    return reader
+  }
+
+  private var withAttendances: FHIRReader {
+    var reader: FHIRReader = self
+    reader.addsAttendances = true
     return reader
   }
 
@@ -111,7 +119,7 @@ struct FHIRReader: Sendable {
     if !withheld.isEmpty { gaps.forgetRefusal() }
     let names: [Name] = try await store.namesOfEverything(of: id, without: withheld)
     if page.offset == 0 { try await nameUnmovedParts(of: names[0].id, besides: names, without: withheld) }
-    var answer = try await bundle(of: names, page, including: SearchIncludes(allBesides: names))
+    var answer = try await withAttendances.bundle(of: names, page, including: SearchIncludes(allBesides: names))
     if !withheld.isEmpty {
       let types = withheld.joined(separator: ", ")
       answer.json.tag("withheld", "These types are omitted, because you lack permission to read them: \(types)")
@@ -123,7 +131,8 @@ struct FHIRReader: Sendable {
   func everything(ofPatient id: ResourceID, _ page: PagingParameters) async throws -> ReadResponse {
     try await require(R4.Patient.type, id)
     let candidates: SearchCandidates = try await store.allowingEachRead(timeout).candidates(inRecordOf: id)
-    return try await SearchPageScanner(page: page, refinement: SearchRefinement(), reader: scanning) { _ in candidates }
+    let reader: FHIRReader = scanning.withAttendances
+    return try await SearchPageScanner(page: page, refinement: SearchRefinement(), reader: reader) { _ in candidates }
       .answer(including: SearchIncludes(allBesides: candidates.names))
   }
 
@@ -147,7 +156,11 @@ struct FHIRReader: Sendable {
   )
     async throws -> ReadResponse
   {
-    let (found, relinked) = await correctingOrders(in: matches)
+    async let reading = store.attendances(on: addsAttendances ? matches : [])
+    var (found, relinked) = await correctingOrders(in: matches)
+    for (place, attendances) in try await reading.enumerated() where !attendances.isEmpty {
+      if let task = R4.Task(json: found[place].json) { found[place].json = task.stating(attendances).json }
+    }
     warnOfStubs(among: found)
     let included = try await includes?.entries(for: found, by: self) ?? []
     notes.facts.withLock { $0.warnings += relinked }

@@ -97,18 +97,20 @@ extension FHIROperation {
     },
     FHIROperation(
       on: "Encounter",
-      "Corrects a call's outcome, start, end or clinician, also after the call has ended. "
+      "Corrects a call's outcome, start, end, clinician or practice, also after the call has ended. "
         + "An unsent message to the practice is replaced, and a claimed or sent one is followed by a correction.",
       [
         reason, OperationParameter("outcome", "Coding").optional, OperationParameter("start", "instant").optional,
         OperationParameter("end", "instant").optional,
         OperationParameter("clinician", "string", "The clinician's name.").optional,
+        OperationParameter("sendTo", "string", "The ODS code of a practice that gets the closed call's message.").times(0, 16),
       ],
       example: ["reason": "the wrong name was chosen", "clinician": "the duty doctor"]
     ) {
       try AmendEncounter.Correction(
         $0.id, reason: $0.given.reason, outcome: $0.given.has("outcome") ? $0.given.coding("outcome") : nil,
-        start: $0.given.instant("start"), end: $0.given.instant("end"), clinician: $0.given.optionalText("clinician"))
+        start: $0.given.instant("start"), end: $0.given.instant("end"), clinician: $0.given.optionalText("clinician"),
+        sendTo: $0.given.has("sendTo") ? $0.given.all("sendTo", \.string) : nil)
     },
     FHIROperation(
       on: "Encounter", "Saves the answers of the triage so far.",
@@ -281,6 +283,12 @@ extension FHIROperation {
       example: ["status": "mobile"]
     ) {
       try UpdateUnitStatus($0.given.unit, on: $0.id, $0.given.choice("status"))
+    },
+    FHIROperation(
+      on: "Task", "Withdraws a unit's status that was entered by mistake.", [unit, .choice("status", UnitStatus.self)],
+      example: ["status": "mobile"]
+    ) {
+      try WithdrawUnitStatus($0.given.unit, on: $0.id, $0.given.choice("status"))
     },
     FHIROperation(
       on: "Task", "Makes a task more urgent.", [priority, reason],

@@ -265,6 +265,9 @@ struct OperationWalk {
       step(
         UpdateUnitStatus(unit, on: id, status), path, crew.with("status", .string(status.rawValue)),
         "dispatch", "unit", id.text, "--unit", "A1", "--service", "england/RX6", "--status", status.rawValue),
+      step(
+        WithdrawUnitStatus(unit, on: id, status), path, crew.with("status", .string(status.rawValue)),
+        "dispatch", "withdraw", id.text, "--unit", "A1", "--service", "england/RX6", "--status", status.rawValue),
       reasoned(
         RejectTask(id, reason: Self.reason, unit: nil, lease: lease), path, leased, "dispatch", "reject", id.text,
         "--lease",

@@ -56,7 +56,7 @@ extension EncounterCommands {
     make: { try await $0.amending() }, answer: { _, result in DeskAnswer("encounter", result.encounter, "amended") })
 
   static let correct: DeskCommand = .operation(
-    "correct", "Correct a call's outcome, start, end or clinician, also after it has ended",
+    "correct", "Correct a call's outcome, start, end, clinician or practice, also after it has ended",
     discussion: """
       If the call's message to the practice is still unsent, it is replaced. If it was claimed or sent, a correction \
       follows it. 'quartet encounter show --history' lists the earlier versions. To correct the complaint or the address, \
@@ -66,9 +66,10 @@ extension EncounterCommands {
     options: [
       DeskWords.reason, OptionSpec("--outcome", "CODE", "How the call ended, as a SNOMED CT code."),
       OptionSpec("--outcome-system", "URL", "With --outcome: another code system."),
-      OptionSpec("--start", "TIME", "When the call began.", .moment),
+      OptionSpec("--start", "TIME", "When the call began. Tasks that have waited since then move with it.", .moment),
       OptionSpec("--end", "TIME", "When the call ended.", .moment),
       OptionSpec("--clinician", "NAME", "Who dealt with the call."),
+      OptionSpec("--tell", "ODS[,ODS…]", "Queue the closed call's message for these practices.", .organisations),
     ] + DeskWords.writing,
     examples: [
       .init(
@@ -152,7 +153,7 @@ extension EncounterDesk {
   }
 
   fileprivate func correcting() async throws -> AmendEncounter.Correction {
-    let details: [String] = ["--outcome", "--start", "--end", "--clinician"]
+    let details: [String] = ["--outcome", "--start", "--end", "--clinician", "--tell"]
     guard details.contains(where: { said($0) != nil }) else {
       throw CommandFailure.usage("specify at least one of \(details.joined(separator: ", "))")
     }
@@ -161,7 +162,7 @@ extension EncounterDesk {
     let (start, end): (Instant?, Instant?) = (try moment("--start"), try moment("--end"))
     return AmendEncounter.Correction(
       try await subject(R4.Encounter.type, "ENCOUNTER"), reason: reason, outcome: outcome, start: start, end: end,
-      clinician: said("--clinician"))
+      clinician: said("--clinician"), sendTo: said("--tell")?.split(separator: ",").map(String.init))
   }
 
   fileprivate func finishLinks() async throws -> ExitCode {

@@ -93,7 +93,7 @@ struct ChangedCallReader {
     return record.writes.compactMap { write in
       let isNewPatient: Bool = write.type == R4.Patient.type && write.version == 1
       let isRelevant: Bool = !isNewPatient && !unrelated.contains(write.type) && keyPart(write.type) != nil
-      return isRelevant ? (write, row.createRevision) : nil
+      return isRelevant && query.types?.contains(write.type) != false ? (write, row.createRevision) : nil
     }
   }
 
@@ -170,7 +170,7 @@ struct ChangedCallReader {
     -> [RowAddress: KeyValue]
   {
     var records: [RowAddress] = []
-    let context: [Nation: [KeyRange]] = rest.spans.isEmpty ? [:] : try await reader.contextRanges(of: calls)
+    let context: [Nation: [KeyRange]] = rest.spans.isEmpty || query.types != nil ? [:] : try await reader.contextRanges(of: calls)
     for span in rest.spans {
       var heads: [KeyValue] = try await currentHeads(ofContentsOf: calls, context[span.nation] ?? [], in: span.nation)
       heads.removeAll { $0.modRevision <= span.after }
@@ -193,6 +193,7 @@ struct ChangedCallReader {
     names += calls.compactMap { R4.Encounter(json: $0.json)?.patient }.map {
       ResourceName(type: R4.Patient.type, id: $0)
     }
+    names.removeAll { query.types?.contains($0.type) == false }
     var heads: [KeyValue] = []
     for (type, group) in Dictionary(grouping: names, by: \.type) where !forbiddenTypes.contains(type) {
       do {

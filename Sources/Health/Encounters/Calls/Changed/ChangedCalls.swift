@@ -21,6 +21,8 @@ package struct ChangedCallQuery: Sendable {
   package var before: Instant?
   /// The unreachable nations that the caller does without.
   package var silent: [Nation] = []
+  /// If set, only changes to resources of these types count.
+  var types: Set<String>?
 
   package init(_ service: Service, isNationKnown: Bool = true) {
     serviceCode = service.code

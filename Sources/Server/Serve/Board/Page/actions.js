@@ -74,7 +74,7 @@ export function scene(code, danger) {
 // Sends an operation, with retries and failover for up to 30 seconds. Returns `{ results, warnings, codes }`, `{
 // refusal, codes }` or `{ isUnknown, id }`. After an unknown outcome, pass `id` as `unansweredID` to retry safely.
 export async function perform(path, values, unansweredID) {
-  const parameter = Object.entries(values).map(([name, value]) => ({ name, ...value }));
+  const parameter = Object.entries(values).flatMap(([name, given]) => [given].flat().map((value) => ({ name, ...value })));
   const body = JSON.stringify({ resourceType: "Parameters", parameter });
   let isUnknown = unansweredID !== undefined;
   const id = unansweredID ?? crypto.randomUUID();

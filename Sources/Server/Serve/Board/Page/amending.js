@@ -4,10 +4,10 @@ import { act } from "./claims.js";
 import { readDetails } from "./details.js";
 import { choice, input, option, optional, question, reasonField } from "./dialogs.js";
 import { byID, tell } from "./elements.js";
-import { ENDS } from "./history.js";
+import { ENDS, when } from "./history.js";
 import { asOwnChange } from "./own-changes.js";
 import { openCall } from "./panel.js";
-import { describe, keepSent, keepWarnings, reference, service, serviceName, state, unmarked } from "./state.js";
+import { clusterNow, describe, keepSent, keepWarnings, reference, service, serviceName, state, unmarked } from "./state.js";
 
 export const CALLBACKS = { "callback-20m": "Ring in 20 min", "callback-1h": "Ring in 1 hour", "callback-4h": "Ring in 4 hours" };
 // A labelled task is no telephone call, and may be due later than any callback.
@@ -20,6 +20,11 @@ const knownPlace = (details) => unmarked(details.place?.lines?.[0] ?? "");
 const categoryChoice = (label, categories) => choice("priority", label, categories.map(({ priority }) => [priority, priority]));
 
 const replaceable = (details) => ({ location: knownPlace(details), complaint: details.complaint?.text, scene: details.scene?.text });
+
+// Work for a call that never had a task here, such as one from a supplier's system, can count its wait from the call.
+const waitFields = ({ call }) => (call?.is_open && call.has_tasks === false && call.start < clusterNow()
+  ? [option("checkbox", "keepsTime", `It has waited since the call began, at ${when(call.start)}`, { checked: true })] : []);
+const sinceCall = (keepsTime, { call }) => keepsTime && { at: { valueInstant: new Date(call.start).toISOString() } };
 
 export function askToAmend(task, details) {
   let seen = replaceable(details);
@@ -137,9 +142,9 @@ export function askForLabelledTask(task, details, value = "") {
     title: `Queue a visit or other task for ${reference(task)}`, effect: "It waits among the callbacks, under its label.", confirm: "Put it in the queue", isAskedAgain: true,
     fields: [
       input("label", "Label, without patient data", { maxLength: 64, placeholder: "home visit", value }), choice("priority", "Urgency", Object.entries(DEADLINES)),
-      input("to", "Service that will do it", { value: service() }),
+      input("to", "Service that will do it", { value: service() }), ...waitFields(details),
     ],
-    run: ({ label, priority, to }) => request({ provider: text(serviceName(to.trim())), priority: { valueCode: priority }, label: text(label) }, {
+    run: ({ label, priority, to, keepsTime }) => request({ provider: text(serviceName(to.trim())), priority: { valueCode: priority }, label: text(label), ...sinceCall(keepsTime, details) }, {
       what: `queue ${label} for ${reference(task)}`,
       done: (made) => `${reference(made)} (${label}) is in the queue of ${serviceName(to.trim())}.`,
     }),
@@ -153,8 +158,8 @@ export function askForCallback(task, details) {
   const subject = details.task.kind === "callback" ? `callback ${reference(task)} again` : `a callback for ${reference(task)}`;
   question({
     title: `Queue ${subject}`, confirm: "Put it in the queue", isAskedAgain: true,
-    fields: [choice("priority", "Urgency", Object.entries(CALLBACKS))],
-    run: ({ priority }) => request({ provider: text(service()), priority: { valueCode: priority } }, {
+    fields: [choice("priority", "Urgency", Object.entries(CALLBACKS)), ...waitFields(details)],
+    run: ({ priority, keepsTime }) => request({ provider: text(service()), priority: { valueCode: priority }, ...sinceCall(keepsTime, details) }, {
       what: `queue ${subject}`,
       done: (made) => `Callback ${reference(made)} is in the queue.`,
     }),
@@ -170,7 +175,8 @@ export function askForAmbulance(task, details) {
   const usual = former || byID("new-service").value || (state.hasUnits || hadOwnTask ? service() : "");
   const address = input("address", "Address", { maxLength: 1000, value: knownPlace(details) });
   const before = address.control.value;
-  const fields = [categoryChoice("Category", state.view.categories), address, input("to", "Ambulance service, as england/RX6", { value: usual })];
+  address.control.value ||= details.visit?.text ?? "";
+  const fields = [categoryChoice("Category", state.view.categories), address, input("to", "Ambulance service, as england/RX6", { value: usual }), ...waitFields(details)];
   if (details.task.kind === "dispatch" && details.task.start) fields.push(option("checkbox", "keepsTime", "It keeps the time that it has waited", { checked: true }));
   const what = `ask for an ambulance for ${reference(task)}`;
   const request = helpRequester(task, details, "dispatch");
@@ -180,7 +186,7 @@ export function askForAmbulance(task, details) {
       const values = {
         service: text(serviceName(to.trim())), priority: { valueCode: priority }, ...(typed !== before && { location: place(typed.trim()) }),
         need: text(state.departed.get(task)?.need ?? "ambulance"),
-        ...(keepsTime && { clockStart: { valueInstant: new Date(details.task.start).toISOString() } }),
+        ...(keepsTime && { clockStart: { valueInstant: new Date(details.task.start ?? details.call.start).toISOString() } }),
       };
       const done = (made, encounter) => {
         const texts = { priority, place: typed.trim(), complaint: details.complaint?.text, telephone: details.patient?.phones?.[0]?.number };

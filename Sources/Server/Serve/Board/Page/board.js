@@ -12,6 +12,8 @@ import { takeOtherCalls } from "./other-calls.js";
 import { drawOtherCalls, watchPages } from "./other-list.js";
 import { closeCall, openCall, openedTask } from "./panel.js";
 import "./paper.js";
+import { askForPrescription } from "./pharmacy.js";
+import { askForReport } from "./report.js";
 import { account, ask, canReload, connectionText, currentServer, forgetRefusals, isTrusted, leave, leaveRefusing, noteIsolated, reason, survey } from "./servers.js";
 import { showSignIn, watchSignIn } from "./sign-in.js";
 import { forgetStandDowns, noticeStandDowns } from "./stand-downs.js";
@@ -136,12 +138,16 @@ async function fillMenu() {
   const answer = await ask("board/queues");
   if (answer.status === 401 && !state.isListening) return handleRefusal(server, answer.status, await reason(answer));
   if (!answer.ok) throw new Error(await reason(answer));
-  const { queues, silent, refused } = await answer.json();
+  const { queues, silent, refused, may_dispense: mayDispense } = await answer.json();
+  byID("pharmacy").hidden = !mayDispense;
   const waiting = new Map();
   for (const queue of queues) waiting.set(queue.service, (waiting.get(queue.service) ?? 0) + queue.waiting);
   const missing = [...silent.map((nation) => `${nation} does not answer`), ...refused.map((nation) => `you may not read ${nation}`)];
   if (!service() && waiting.size > 0) location.hash = [...waiting.keys()][0];
-  if (!service() && waiting.size === 0) {
+  // A pharmacy may read no queue, and needs none.
+  const isPharmacy = mayDispense && queues.length === 0 && refused.length > 0;
+  if (isPharmacy && !service() && !byID("notice").textContent) tell("To find a prescription, press Pharmacy.");
+  if (!service() && waiting.size === 0 && !isPharmacy) {
     const found = missing.length ? `No queue is listed: ${missing.join(", ")}.` : "No queue has a task.";
     tell(`${found} Add #england/ODS to the address to watch one.`, missing.length > 0 ? "refused" : "");
   }
@@ -265,6 +271,8 @@ byID("search").onkeydown = ({ key, target }) => {
   openCall(found[0].task, found[0].kind);
 };
 byID("take").onclick = takeCall;
+byID("pharmacy").onclick = () => show("desk") && askForPrescription();
+byID("report").onclick = () => service() && show("desk") && askForReport();
 byID("sound").onclick = toggleSound;
 byID("call-close").onclick = closeCall;
 byID("alert-open").onclick = openAlert;

@@ -3,7 +3,7 @@ import { askForAmbulance, askForBackup, askForCategory, askForCallback, askForLa
 import { claim, isMine, runningClaim } from "./claims.js";
 import { readDetails, requestDetails } from "./details.js";
 import * as dialogs from "./dialogs.js";
-import { button, byID, category, element, setChildren, setDisabled, span, words } from "./elements.js";
+import { button, byID, category, element, setChildren, setDisabled, shortUrgency, span, words } from "./elements.js";
 import { askToComplete, askToEnd, askToJoin, askToStandDown, isOwnOpenCall } from "./ending.js";
 import { facts, harm, line } from "./facts.js";
 import { withGapsGathered } from "./gaps.js";
@@ -125,8 +125,7 @@ function takeDetails(own, details) {
 async function read(own) {
   own.isReading = true;
   try {
-    const headers = own.breakGlass ? { "x-break-glass": encodeURIComponent(own.breakGlass) } : {};
-    const answer = await requestDetails(own.task, headers);
+    const answer = await requestDetails(own.task, own.breakGlass);
     if (answer.ok) takeDetails(own, await withKept(await answer.json(), own.details?.kept));
     else if (answer.status === 403) takeDetails(own, WITHHELD);
     else own.problem = answer.status === 503 ? NO_QUORUM : await reason(answer);
@@ -222,8 +221,11 @@ export function drawCall() {
   if (!openedTask()) return;
   const call = state.calls.get(opened.task);
   readIfDue(call);
-  const title = ` ${reference(opened.task)} ${call?.label ?? opened.details?.task?.label ?? words(call?.need ?? "")}`;
-  setChildren(byID("call-title"), [opened.kind === "call" ? element("span", {}, "Call") : category(call ?? opened.details?.task ?? {}), element("span", {}, title)]);
+  const listed = call ?? opened.details?.task ?? {};
+  const title = ` ${reference(opened.task)} ${listed.label ?? words(call?.need ?? "")}`;
+  // A label needs the room that the urgency's full name would take.
+  const badge = category(listed.label ? { ...listed, priority: shortUrgency(listed.priority) } : listed);
+  setChildren(byID("call-title"), [opened.kind === "call" ? element("span", {}, "Call") : badge, element("span", {}, title)]);
   drawActions(call);
   drawFacts();
 }

@@ -8,6 +8,8 @@ const RENEW_BEFORE_MS = 60000;
 // How long the lists may take to show a new claim, on a busy server.
 const ECHO_MAX_MS = 10000;
 const ENDED_MAX = 200;
+// A clinician who drives to a visit cannot renew its claim.
+const LABELLED_CLAIM_SECONDS = 4 * 3600;
 // A claim is not renewed after this much inactivity, so that an unattended screen does not block a call.
 const IDLE_MAX_MS = { dispatch: 3 * 60000, callback: 30 * 60000 };
 
@@ -72,7 +74,8 @@ function inTurn(task, work) {
 
 async function request(task) {
   const operation = state.calls.get(task)?.kind === "callback" ? "claimCallback" : "claimTask";
-  const outcome = await perform(`Task/${task}/$${operation}`, { holder: { valueString: state.holder } });
+  const duration = state.calls.get(task)?.label && { seconds: { valueInteger: LABELLED_CLAIM_SECONDS } };
+  const outcome = await perform(`Task/${task}/$${operation}`, { holder: { valueString: state.holder }, ...duration });
   if (!outcome.results) return outcome;
   held.set(task, { touchedAt: performance.now(), ...held.get(task), lease: result(outcome, "lease").valueInteger, claimedAt: performance.now() });
   remember();

@@ -4,10 +4,11 @@ import { encounterOf, service, state } from "./state.js";
 
 /**
  * @param {string} task
- * @param {Record<string, string>} [headers]
+  * @param {string} [breakGlass]
  * @returns {Promise<Response>}
  */
-export function requestDetails(task, headers) {
+export function requestDetails(task, breakGlass) {
+  const headers = breakGlass ? { "x-break-glass": encodeURIComponent(breakGlass) } : {};
   const encounter = encounterOf(task);
   const nation = state.others.get(task)?.nation ?? service().split("/")[0];
   return ask(`board/call?${encounter ? "encounter" : "task"}=${encodeURIComponent(encounter ?? task)}&nation=${nation}`, { headers });
@@ -16,8 +17,9 @@ export function requestDetails(task, headers) {
 /**
  * Returns an empty object if the call cannot be read.
  * @param {string} task
+ * @param {string} [breakGlass] The reason for which the user has opened a restricted record.
  * @returns {Promise<Record<string, any>>}
  */
-export function readDetails(task) {
-  return requestDetails(task).then((answer) => (answer.ok ? answer.json() : {})).catch(() => ({}));
+export function readDetails(task, breakGlass) {
+  return requestDetails(task, breakGlass).then((answer) => (answer.ok ? answer.json() : {})).catch(() => ({}));
 }

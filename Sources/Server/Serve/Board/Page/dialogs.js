@@ -23,6 +23,7 @@ const leadOf = (task) => state.calls.get(task)?.units.find(({ part }) => part ==
 //
 // A dialog with a `task` can be confirmed only while `applies` holds for the call. The task must also be in this
 // board's lists, unless `mayBeUnlisted` is set. With `isAskedAgain`, the dialog reopens with its input if `run` fails.
+// That needs the board's lists too, unless `isWithoutLists` is set.
 export function question(asking) {
   const { title, effect = "", fields = [], confirm, isEnding = false } = asking;
   asked = { applies: () => true, ...asking };
@@ -33,7 +34,7 @@ export function question(asking) {
   byID("question-fields").replaceChildren(...fields);
   drawQuestion();
   byID("question").showModal();
-  (fields[0]?.control ?? byID("question-back")).focus();
+  (byID("question-fields").querySelector("input, select") ?? byID("question-back")).focus();
 }
 
 export const askedTask = () => (byID("question").open ? asked.task : undefined);
@@ -71,7 +72,8 @@ byID("question-form").onsubmit = async (event) => {
   const answers = Object.fromEntries(new FormData(event.target));
   closeQuestion();
   const isDone = await asking.run(answers);
-  if (!isDone && asking.isAskedAgain && state.view && !byID("question").open) question({ ...asking, effect: byID("notice").textContent });
+  const isAllowed = state.view || (asking.isWithoutLists && byID("sign-in").hidden);
+  if (!isDone && asking.isAskedAgain && isAllowed && !byID("question").open) question({ ...asking, effect: byID("notice").textContent });
 };
 
 export function sendUnit(task, callsign) {

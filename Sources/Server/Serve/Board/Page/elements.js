@@ -41,6 +41,9 @@ export function category(item) {
   return element("span", { className: `category rank-${item.rank}` }, item.priority || "?");
 }
 
+// Shortens "primary-care-2h" to "in 2h".
+export const shortUrgency = (priority) => words(priority?.replace(/^.*-(?=\d)/, "in ") || "?");
+
 // Formats a duration, such as "1 h 5 min". It avoids colons, which would make it look like a time of day.
 export function span(ms) {
   const minutes = Math.floor(Math.abs(ms) / 60000);

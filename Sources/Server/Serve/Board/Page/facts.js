@@ -1,6 +1,8 @@
 // Turns the details of a call into the rows of its panel. A row says what is recorded, and what could not be read.
 import { byLevel, warningText } from "./actions.js";
 import { isMine, runningClaim } from "./claims.js";
+import { deskLines } from "./clinician.js";
+import { practiceLines } from "./closing.js";
 import { question } from "./dialogs.js";
 import { button, dayOf, element, span, words } from "./elements.js";
 import { NEXT_STATUSES, askToDivert, stepUnit } from "./ending.js";
@@ -8,6 +10,7 @@ import { gap } from "./gaps.js";
 import { ENDS, historyLines, when } from "./history.js";
 import { britishDate, candidateText, link } from "./patients.js";
 import { clusterNow, complaintOf, encounterOf, isStale, reference, state } from "./state.js";
+import { timeLines } from "./times.js";
 
 const MISSING = { withheld: "Your role may not read this.", restricted: "Hidden, because the record is restricted." };
 const ALERTS = {
@@ -53,8 +56,20 @@ function patientLines({ name, born, gender, number }) {
   return [line(person.filter(Boolean).join(", "), name ? "large" : ""), line(facts.filter(Boolean).join(". "))];
 }
 
-function phoneLines({ phones, caller_missing: missing }) {
-  const lines = phones.map(({ number, whose }) => line(`${number} (${whose})`));
+// Returns the call's own address. The location of its visit follows, unless that is the same.
+function placeLines(lines, { visit, patient }) {
+  const large = (text) => line(text, "large");
+  if (lines.length > 0) return [...lines.map(large), ...(visit?.text && !lines[0].startsWith(visit.text) ? [line(`The visit's location: ${visit.text}`)] : [])];
+  if (visit?.text || visit?.missing) return part(visit, ({ text }) => [large(text)]);
+  return [doubt(patient?.home ? "This call has no place of its own. Confirm that it is the home address." : "No place is recorded.")];
+}
+
+function documentLines({ lines, withheld }) {
+  return [...lines.map(plain), ...(withheld ? [doubt(`The patient has ${withheld} document${withheld === 1 ? "" : "s"}, which may include a special patient note. Your role may not read documents.`)] : [])];
+}
+
+function phoneLines({ phones, caller_missing: missing }, visit) {
+  const lines = [...phones, ...(visit?.phones ?? []).map((number) => ({ number, whose: "at the visit's location" }))].map(({ number, whose }) => line(`${number} (${whose})`));
   if (missing) lines.push(missingLine(missing, "The caller's own number: "));
   return recorded(lines, [], "No number is recorded here.");
 }
@@ -170,7 +185,7 @@ export function facts(opened, glassButtons) {
   const { task, details = {}, problem } = opened;
   const call = state.calls.get(task);
   const listed = (text) => [line(text, "large"), ...(opened.details || problem ? [quiet("This is from the list, and may be cut short.")] : [])];
-  const places = ({ lines }) => (lines.length ? lines.map((text) => line(text, "large")) : [doubt("No place is recorded.")]);
+  const places = ({ lines }) => placeLines(lines, details);
   const isListNewer = problem && !isStale();
   const isPlaceListed = call?.place && (!details.place?.lines || isListNewer);
   const isComplaintListed = details.complaint?.text === undefined && call?.complaint;
@@ -184,8 +199,12 @@ export function facts(opened, glassButtons) {
     ["Scene", details.scene?.is_safe ? [line(details.scene.text)] : []],
     ["Patient", [...part(details.patient, patientLines), ...glassButtons]],
     ["Allergies", part(details.allergies, (allergies) => allergyLines(allergies, details.patient))],
+    ["Record", deskLines(details)],
+    ["Practice", practiceLines(details)],
     ["Warnings", [...danger.map(dated).map(harm), ...action.map(dated).map(doubt), ...part(details.warnings)]],
-    ["Ring", part(details.patient, phoneLines)],
+    ["Ring", part(details.patient, (patient) => phoneLines(patient, details.visit))],
+    ["Home", details.patient?.home ? [line(details.patient.home)] : []],
+    ["Documents", part(details.documents, documentLines)],
     ["Notes", noteLines(details)],
     ["Past calls", part(details.recent_calls, recentCallLines)],
     ["Medicines", part(details.medicines, medicineLines)],
@@ -193,6 +212,7 @@ export function facts(opened, glassButtons) {
     ["Triage", details.call?.triage ? [line(details.call.triage)] : []],
     ["Also", part(details.others, ({ lines, gaps }) => [...lines.map(plain), ...gaps.map((text) => gap(text))])],
     ["Before", part(details.earlier, ({ lines }) => lines.map(plain))],
+    ["Times", timeLines(details)],
     ["So far", part(details.history, historyLines)],
     ["Remarks", information.map(dated).map(quiet)],
     ["Id", details.call ? [idLine(task, details.call, [...danger, ...action])] : []],

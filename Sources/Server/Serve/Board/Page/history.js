@@ -12,6 +12,7 @@ function changes(old, now, isWhole) {
   const left = old.support.filter((unit) => ![now.lead, ...now.support].includes(unit));
   const told = [
     now.priority !== old.priority && `Changed from ${old.priority} to ${now.priority}`,
+    now.start !== old.start && now.start && `It waits since ${when(now.start)}`,
     now.moved_to !== old.moved_to && "The address changed",
     now.is_unsafe !== old.is_unsafe && `The scene was declared ${now.is_unsafe ? "unsafe" : "safe"}`,
     left.length > 0 && `${left.join(", ")} left`,
@@ -20,8 +21,9 @@ function changes(old, now, isWhole) {
     now.lead && now.lead !== old.lead && (old.lead ? `${old.lead} left, and ${now.lead} leads` : `${now.lead} was sent`),
     old.lead && !now.lead && `${old.lead} was taken off`,
     old.holder && !now.holder && now.status === "requested" && "Put back in the queue",
-    now.unit_status && now.unit_status !== old.unit_status && `${now.lead} is ${words(now.unit_status)}`,
+    now.unit_status && now.unit_status !== old.unit_status && now.withdrawn_at === old.withdrawn_at && `${now.lead} is ${words(now.unit_status)}`,
     now.missed && (now.missed !== old.missed || now.missed_at !== old.missed_at) && `Entered later: ${words(now.missed)}`,
+    now.withdrawn && now.withdrawn_at !== old.withdrawn_at && `Withdrawn as false: ${words(now.withdrawn)}`,
     added.length > 0 && `${added.join(", ")} was sent as support`,
     now.status !== old.status && (now.successor ? `Handed over as ${reference(now.successor)}` : ENDS[now.status]),
   ].filter(Boolean);

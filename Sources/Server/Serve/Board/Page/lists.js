@@ -1,7 +1,7 @@
 // Draws the calls, units and callbacks. All rows of a list have one height, and none moves under the pointer or the focus.
 import { claim, isMine, runningClaim } from "./claims.js";
 import { release, sendUnit } from "./dialogs.js";
-import { button, byID, category, element, setChildren, setDisabled, setText, span, timeOfDay, words } from "./elements.js";
+import { button, byID, category, element, setChildren, setDisabled, setText, shortUrgency, span, timeOfDay, words } from "./elements.js";
 import { NEXT_STATUSES, stepUnit } from "./ending.js";
 import { openCall } from "./panel.js";
 import { arrangeTexts } from "./row-texts.js";
@@ -194,7 +194,7 @@ function unitCells(unit) {
 function callbackCells(item) {
   const claimAndOpen = async () => (await claim(item.task)) && openCall(item.task);
   return [
-    textCell("kind", words(item.priority?.replace(/^.*-(?=\d)/, "in ") || "?")), { ...complaintCell(item), className: "place" }, openCell(item), textCell("complaint", telephoneOf(item.task)),
+    textCell("kind", shortUrgency(item.priority)), { ...complaintCell(item), className: "place" }, openCell(item), textCell("complaint", telephoneOf(item.task)),
     textCell("attempts doubt", attemptsText(item)), timeCell(item),
     obstacleCell(item) ?? (isMine(item.task) ? { state: "With you" } : claimCell(item.task, claimAndOpen)),
   ];

@@ -4,7 +4,7 @@ import { reference, state, tasklessName } from "./state.js";
 
 /**
  * @typedef {{ task: string, kind: string, label?: string, status: string, service?: string, at?: number }} Work
- * @typedef {{ encounter: string, nation?: string, state: string, lacks_help?: boolean, start?: number, complaint?: string | null, tasks: Work[] }} Row
+ * @typedef {{ encounter: string, nation?: string, state: string, lacks_help?: boolean, has_open_request?: boolean, start?: number, complaint?: string | null, tasks: Work[] }} Row
  *
  * @typedef {object} List One page of the list, as the server sends it.
  * @property {Row[]} list
@@ -42,9 +42,10 @@ const noun = ({ kind, label }) => label ?? (kind === "callback" ? "callback" : "
 const byWhom = ({ service, at }) => `${service ? ` by ${service}` : ""}${at === undefined ? "" : ` at ${when(at).slice(0, -3)}`}`;
 
 /** @param {Row} row */
-function standing({ state: name, lacks_help: lacksHelp, tasks }) {
+function standing({ state: name, lacks_help: lacksHelp, has_open_request: hasOpenRequest, tasks }) {
   const [last] = tasks;
   if (name === "stood-down" && last.status === "completed") return `Cleared with no unit on scene${byWhom(last)} (${noun(last)})`;
+  if (hasOpenRequest) return "⚠ It has an open request that is in no queue here";
   if (lacksHelp) return `⚠ Triaged as urgent, but no ambulance${last ? "" : " or callback"} was requested`;
   if (name === "stood-down") return `${/** @type {Record<string, string>} */ (ENDS)[last.status] ?? "Ended"}${byWhom(last)} (${noun(last)})`;
   if (name === "nothing-waiting") return last ? `Nothing is waiting: ${noun(last)} completed${byWhom(last)}` : "Nothing is waiting: no ambulance or callback";

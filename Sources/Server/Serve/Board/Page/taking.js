@@ -3,9 +3,10 @@ import { perform, place, report, result, resultID, scene, warningsOf } from "./a
 import { CALLBACKS } from "./amending.js";
 import { claim } from "./claims.js";
 import { question } from "./dialogs.js";
-import { button, byID, dayOf, element, hidePanel, isoDate, momentOf, setChildren, setDisabled, setText, showPanel, span, tell } from "./elements.js";
+import { button, byID, element, hidePanel, setChildren, setDisabled, setText, showPanel, span, tell } from "./elements.js";
 import { asOwnChange } from "./own-changes.js";
 import { openCall } from "./panel.js";
+import { Mistake, pastInstant } from "./paper-time.js";
 import { patientResource } from "./patients.js";
 import { callsAt, callsFrom, clusterNow, describe, keepSent, keepWarnings, knownCalls, reference, service, serviceName, state } from "./state.js";
 
@@ -18,13 +19,6 @@ let sent = null;
 let isSending = false;
 // The draft, as `{ values, sent }`, that was put aside when the user opened a similar call from a hint.
 let setAside = null;
-
-class Mistake extends Error {
-  constructor(field, message) {
-    super(message);
-    this.field = field;
-  }
-}
 
 const typed = (name) => form.elements[name].value.trim();
 const isCallback = () => typed("priority") in CALLBACKS;
@@ -102,24 +96,7 @@ export function drawForm() {
   for (const id of ["new-send", "new-clear"]) setDisabled(byID(id), isSending);
 }
 
-function paperDay() {
-  const day = isoDate(typed("day"));
-  if (!day) throw new Mistake("day", "Write the date as 31/12/2026, or leave it empty.");
-  if (day > dayOf(clusterNow())) throw new Mistake("day", "That date is in the future.");
-  return day;
-}
-
-function paperTime() {
-  if (!typed("time") && !typed("day")) return undefined;
-  const [, hours, minutes] = typed("time").match(/^([01]?\d|2[0-3])[:. ]?([0-5]\d)$/) ?? [];
-  if (!hours) throw new Mistake("time", "Write the time on the paper as 23:40.");
-  const now = clusterNow();
-  const days = typed("day") ? [paperDay()] : [dayOf(now), dayOf(now - DAY_MS)];
-  const time = days.map((day) => momentOf(day, `${hours.padStart(2, "0")}:${minutes}`)).find((moment) => moment <= now);
-  // Without a date, reject a time up to an hour ahead. It is far more likely a typing error than a call from yesterday.
-  if (time === undefined || (!typed("day") && now - time > DAY_MS - 3600000)) throw new Mistake("time", "That time is in the future. If it was yesterday, give the date.");
-  return new Date(time).toISOString();
-}
+const paperTime = () => (typed("time") || typed("day") ? pastInstant(typed("time"), typed("day")) : undefined);
 
 function patient() {
   const contact = [{ relationship: [{ text: "caller" }], telecom: [{ system: "phone", value: typed("phone") }] }];
