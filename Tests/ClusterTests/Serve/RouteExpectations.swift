@@ -77,7 +77,11 @@ struct RouteExpectations {
     case .boardCluster: [.empty("/board/cluster", isPublic: false)]
     case .boardQueues: [.empty("/board/queues", isPublic: false)]
     case .boardReport:
-      [.empty("/board/report?service=england/RX6&since=\(Instant.now.adding(seconds: -3_600))&before=2099-01-01T00:00:00Z", isPublic: false)]
+      [
+        .empty(
+          "/board/report?service=england/RX6&since=\(Instant.now.adding(seconds: -3_600))&before=2099-01-01T00:00:00Z",
+          isPublic: false)
+      ]
     case .boardSession: [RouteProbe(path: "/board/session", method: "POST", ofOrdinary: [], ofRestricted: [])]
     case .boardCall:
       names("Task").map {

@@ -73,9 +73,11 @@ final class LetterTests {
   func restricted() async throws {
     let label: JSONValue = ["system": "http://terminology.hl7.org/CodeSystem/v3-Confidentiality", "code": "R"]
     let patient = try #require(R4.Patient(json: ["resourceType": "Patient", "meta": ["security": [label]]]))
-    let opening = OpenEncounter(at: Service(.england, "X26")!, for: .new(patient), R4.Encounter(.virtual), status: .inProgress)
+    let opening = OpenEncounter(
+      at: Service(.england, "X26")!, for: .new(patient), R4.Encounter(.virtual), status: .inProgress)
     let agent = Agent(user: "desk", role: "", organisation: "", software: "tests")
-    let opened = try await shift.store.perform(opening, as: Request(by: agent, at: .now, deadline: .seconds(600))).result
+    let opened = try await shift.store.perform(opening, as: Request(by: agent, at: .now, deadline: .seconds(600)))
+      .result
     try await shift.json("encounter", "close", opened.encounter.id.text, "--outcome", "182992009", "--tell", "A1")
     #expect(try await shift.result("outbox", "letters", "england/X26", "--to", folder).exit == .partly)
     #expect(try LocalFiles.names(in: folder) == [])
@@ -87,15 +89,20 @@ final class LetterTests {
   func untold() async throws {
     let call = try await closed("--tell-nobody", "not known")
     try await shift.json(
-      "callback", "request", shift.call(), "--service", "england/X26", "--priority", "callback-1h", "--label", "=1+1, x")
+      "callback", "request", shift.call(), "--service", "england/X26", "--priority", "callback-1h", "--label", "=1+1, x"
+    )
     try LocalFiles.makeDirectory(folder)
     func untold() async throws -> [String] {
-      try await shift.json("encounter", "report", "england/X26", "--since", "1/1/2020 00:00", "--output", "\(folder)/r.csv")
-        .elements("without_practice").map { try #require($0["encounter"]).id() }
+      try await shift.json(
+        "encounter", "report", "england/X26", "--since", "1/1/2020 00:00", "--output", "\(folder)/r.csv"
+      )
+      .elements("without_practice").map { try #require($0["encounter"]).id() }
     }
     #expect(try await untold() == [call])
     #expect(try LocalFiles.text(of: "\(folder)/r.csv").contains(",\"'=1+1, x\","))
-    for practice in ["A1", "B2", "B2"] { try await shift.json("encounter", "correct", call, "--tell", practice, "--reason", "known") }
+    for practice in ["A1", "B2", "B2"] {
+      try await shift.json("encounter", "correct", call, "--tell", practice, "--reason", "known")
+    }
     #expect(try await untold() == [])
     #expect(try await letters().map(LocalFiles.directory) == ["\(folder)/B2"])
   }

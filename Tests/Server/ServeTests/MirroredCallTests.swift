@@ -36,7 +36,8 @@ struct MirroredCallTests {
   }
 
   private func addresses() async throws -> [String] {
-    let tasks = try await lab.store.dispatchQueue(of: service).map(\.task) + lab.store.busyUnits(of: service).map(\.task)
+    let tasks =
+      try await lab.store.dispatchQueue(of: service).map(\.task) + lab.store.busyUnits(of: service).map(\.task)
     return Array(try await lab.store.places(of: tasks, in: .england).values)
   }
 
@@ -117,7 +118,9 @@ struct MirroredCallTests {
       try await ward.does("\(task)/$updateUnitStatus", ["unit": "england/RX6/A1", "status": status])
     }
     func times(in resources: [JSONValue]) -> [JSONValue] {
-      resources.compactMap { $0.extension(Vocabulary.extensionBase + "attendance") }.flatMap { $0.elements("extension") }
+      resources.compactMap { $0.extension(Vocabulary.extensionBase + "attendance") }.flatMap {
+        $0.elements("extension")
+      }
     }
     func exported(from store: StoreContext) async throws -> [JSONValue] {
       var lines: [JSONValue] = []

@@ -105,7 +105,9 @@ package struct OpenCallList: Sendable {
     await markLackOfHelp(near: service.nation, in: store)
     func order(_ row: Row) -> (State, Int64) {
       if row.state == .stoodDown { return (row.state, -row.work[0].end.milliseconds) }
-      if row.hasOpenRequest { return (row.state, Int64(min(row.call.rank.orLeastUrgent, Priority.clinicianCallbackRank))) }
+      if row.hasOpenRequest {
+        return (row.state, Int64(min(row.call.rank.orLeastUrgent, Priority.clinicianCallbackRank)))
+      }
       return (row.state, row.work.isEmpty || row.lacksHelp ? Int64(row.call.rank.orLeastUrgent) : .max)
     }
     rows.sort { order($0) < order($1) }
@@ -159,7 +161,8 @@ package struct OpenCallList: Sendable {
       for (call, (work, hasOpenRequest)) in read {
         // A task that is open by now began during this refresh, so the next one shows it.
         let ended: [Work] = work.filter { !$0.status.isOpen }.sorted { $0.end > $1.end }
-        endings[call] = Ending(work: ended, open: idle[call] ?? [], refresh: refreshCount, hasOpenRequest: hasOpenRequest)
+        endings[call] = Ending(
+          work: ended, open: idle[call] ?? [], refresh: refreshCount, hasOpenRequest: hasOpenRequest)
       }
     }
   }

@@ -12,12 +12,17 @@ extension StoredJSON {
       let name: String = task.label.map { "Task '\($0)'" } ?? (kind == .callback ? "Callback" : "Ambulance")
       return ["\(name) \(id.radioReference): \(facts.compactMap(\.self).joined(separator: ", "))"]
     case R4.MedicationDispense.type where R4.MedicationDispense(json: json)?.isSupplyWithoutPrescription == true:
-      return ["Supplied without a prescription: " + Self.joined(medicineName, json["quantity"]?.quantityText, json.dosageText)]
+      return [
+        "Supplied without a prescription: " + Self.joined(medicineName, json["quantity"]?.quantityText, json.dosageText)
+      ]
     case R4.QuestionnaireResponse.type: return Self.answers(in: json)
     case R4.CarePlan.type: return [json["description"]?.string].compactMap(\.self).map { "Advice: \($0)" }
     case R4.Appointment.type: return ["Appointment: " + Self.joined(status, json["start"]?.instant?.clockText)]
     case R4.ServiceRequest.type where R4.ServiceRequest(json: json)?.isOutsideQueues == true:
-      return ["Open request, in no queue here: " + Self.joined(json["code"]?.conceptText ?? "not named", json["priority"]?.string)]
+      return [
+        "Open request, in no queue here: "
+          + Self.joined(json["code"]?.conceptText ?? "not named", json["priority"]?.string)
+      ]
     case "DocumentReference":
       let title: String? = json["description"]?.string ?? json["content"]?[0]?["attachment"]?["title"]?.string
       let kind: String? = (json["type"] ?? json["category"]?[0])?.conceptText

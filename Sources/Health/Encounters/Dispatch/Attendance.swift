@@ -159,7 +159,8 @@ extension StoreContext {
         guard stored.name.id.home == nation, let task = R4.Task(json: stored.json) else { return nil }
         return (place, task, task.earlierRows(of: stored.name.id, version: stored.name.version))
       }
-      var rows: ArraySlice<KeyValue?> = try await RecordReader(self).rows(tasks.flatMap { $0.keys ?? [] }, of: nation)[...]
+      var rows: ArraySlice<KeyValue?> = try await RecordReader(self).rows(tasks.flatMap { $0.keys ?? [] }, of: nation)[
+        ...]
       for (place, task, keys) in tasks {
         let own: [[UInt8]?] = rows.prefix(keys?.count ?? 0).map { $0?.value?.bytes }
         rows = rows.dropFirst(own.count)

@@ -49,7 +49,9 @@ extension R4.Task {
   mutating func setReached(_ isSo: Bool) { json.setExtension(Self.reachedURL, "valueBoolean", isSo ? true : nil) }
 
   /// Takes back an arrival. A completed task says so explicitly, because it otherwise counts as served.
-  mutating func setNotReached() { json.setExtension(Self.reachedURL, "valueBoolean", status == .completed ? false : nil) }
+  mutating func setNotReached() {
+    json.setExtension(Self.reachedURL, "valueBoolean", status == .completed ? false : nil)
+  }
 
   /// The unit whose `clear` returned the task to the queue, until another is sent.
   var clearedUnit: String? {

@@ -14,7 +14,8 @@ extension AllocateUnit {
     if let own {
       let next: Instant? = UnitStatus.allCases.compactMap { own.times[$0] }.min()
       if let next, view.at.seconds(since: next) > DecisionView.clockSlackSeconds {
-        let text: String = "the unit cannot have been sent at that time, because it had moved on by \(next): check the time"
+        let text: String =
+          "the unit cannot have been sent at that time, because it had moved on by \(next): check the time"
         throw .refused(EncounterError(.invalidTransition, text, about: [loaded.reference]))
       }
     } else {

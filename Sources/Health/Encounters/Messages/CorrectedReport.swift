@@ -34,7 +34,8 @@ extension DecisionView {
       let dropped: [String] = last.resource.recipients.filter { !next.recipients.contains($0) }
       if dropped.count < last.resource.recipients.count { next.setTopic(.correctEncounter) }
       if !dropped.isEmpty {
-        let text: String = "\(dropped.joined(separator: ", ")) may have had a message about the call: tell them to disregard it"
+        let text: String =
+          "\(dropped.joined(separator: ", ")) may have had a message about the call: tell them to disregard it"
         warnings.append(EncounterWarning(.superseded, text, about: [last.reference]))
       }
     }

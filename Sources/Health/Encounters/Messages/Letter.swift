@@ -44,7 +44,8 @@ package struct Letter: Sendable {
 extension Letter {
   /// - Parameter parts: the call's resources.
   fileprivate init(
-    _ message: R4.Communication, _ id: ResourceID, about call: R4.Encounter, _ callID: ResourceID, of patient: R4.Patient?,
+    _ message: R4.Communication, _ id: ResourceID, about call: R4.Encounter, _ callID: ResourceID,
+    of patient: R4.Patient?,
     parts: [StoredJSON]
   ) {
     self.message = id
@@ -82,12 +83,16 @@ extension Letter {
   }
 
   private static func lines(of patient: R4.Patient?) -> [String] {
-    let names: [JSONValue] = patient?.json.elements("name").filter { !["old", "maiden"].contains($0["use"]?.string) } ?? []
+    let names: [JSONValue] =
+      patient?.json.elements("name").filter { !["old", "maiden"].contains($0["use"]?.string) } ?? []
     let born: String? = patient?.demographics.birthDate?.split(separator: "-").reversed().joined(separator: "/")
     return labelled([
       ("Name", names.lazy.compactMap(\.nameText).first ?? "not known"), ("Born", born ?? "not known"),
       ("Gender", patient?.demographics.gender),
-      ("NHS, CHI or H&C number", patient?.numbers.map(\.number.digits).joined(separator: ", ").unlessBlank ?? "not known"),
+      (
+        "NHS, CHI or H&C number",
+        patient?.numbers.map(\.number.digits).joined(separator: ", ").unlessBlank ?? "not known"
+      ),
       ("Home", patient?.json.homeAddress), ("Alerts", patient?.alerts.map(\.name).joined(separator: ", ")),
     ])
   }
@@ -115,7 +120,8 @@ extension Letter {
       $0.id != id && $0.message.lease != nil && $0.message.recipients.contains(where: own.contains)
     }.map { id, message in "letter \(id)" + (message.json["sent"]?.instant.map { " of \($0.clockText)" } ?? "") }
     let replaced: String = earlier.isEmpty ? "any earlier report of this call" : earlier.joined(separator: " and ")
-    return ["This letter replaces \(replaced)."] + labelled([("Reason for the latest correction", call.correctionReason)])
+    return ["This letter replaces \(replaced)."]
+      + labelled([("Reason for the latest correction", call.correctionReason)])
   }
 }
 
@@ -145,7 +151,8 @@ extension StoreContext {
     let first: R4.Communication = try await read(R4.Communication.self, id, version: 1).resource
     guard !message.isReport || first.json["subject"]?.referenced(R4.Patient.type) == call.patient else {
       throw EncounterError(
-        .conflict, "the call was linked to another patient after its message was queued: correct it, and name the practice")
+        .conflict,
+        "the call was linked to another patient after its message was queued: correct it, and name the practice")
     }
     guard !message.recipients.isEmpty, message.recipients.allSatisfy(Service.isCode) else {
       throw EncounterError(.conflict, "the message names no recipient: tell them yourself, and give the message up")

@@ -36,12 +36,14 @@ extension CallReport {
     func order(_ group: [Work]) -> (Int, String, Int, String) {
       (group[0].kind == .dispatch ? 0 : 1, name(group[0]), group[0].rank.orLeastUrgent, group[0].category ?? "")
     }
-    return Dictionary(grouping: own) { [$0.kind.rawValue, name($0), $0.category] }.values.sorted { order($0) < order($1) }
-      .map { group in
-        Figures(
-          work: name(group[0]), category: group[0].category ?? "unknown", taskCount: group.count,
-          times: group.compactMap(\.responseSeconds).filter { $0 >= 0 }.sorted())
-      }
+    return Dictionary(grouping: own) { [$0.kind.rawValue, name($0), $0.category] }.values.sorted {
+      order($0) < order($1)
+    }
+    .map { group in
+      Figures(
+        work: name(group[0]), category: group[0].category ?? "unknown", taskCount: group.count,
+        times: group.compactMap(\.responseSeconds).filter { $0 >= 0 }.sorted())
+    }
   }
 
   /// How many tasks were answered before they began to wait. One of their times is wrong, so the figures omit them.
@@ -84,7 +86,9 @@ extension CallReport {
       work.attendances.map(\.callsign).joined(separator: " "),
     ]
     cells += Attendance.steps.map { work.time(of: $0)?.shown }
-    cells += [work.ended?.shown, work.responseSeconds.flatMap { $0 < 0 ? nil : "\($0)" }, units.joined(separator: "; ")]
+    cells += [
+      work.ended?.shown, work.responseSeconds.flatMap { $0 < 0 ? nil : "\($0)" }, units.joined(separator: "; "),
+    ]
     return cells.map { $0 ?? "" }
   }
 }

@@ -103,16 +103,19 @@ extension StoreContext {
       try await current(names.filter { $0.type == type }.map { (type, $0.id) })
     }
     let messages: [ResourceID?: [R4.Communication]] = Dictionary(
-      grouping: try await stored(R4.Communication.type).compactMap { R4.Communication(json: $0.json) }.filter(\.isReport),
+      grouping: try await stored(R4.Communication.type).compactMap { R4.Communication(json: $0.json) }.filter(
+        \.isReport),
       by: \.encounter)
     let work: [ResourceID?: [CallReport.Work]] = try await work(from: stored(R4.Task.type))
     let starts: [ResourceID: Instant] = Dictionary(calls.map { ($0.encounter, $0.start) }) { first, _ in first }
     return try await current(calls.map { (R4.Encounter.type, $0.encounter) }).flatMap { stored -> [CallReport.Row] in
       guard let call = R4.Encounter(json: stored.json), let start = starts[stored.name.id] else { return [] }
-      let own: [CallReport.Work?] = work[stored.name.id]?.sorted { $0.waitingSince.orLatest < $1.waitingSince.orLatest } ?? [nil]
+      let own: [CallReport.Work?] =
+        work[stored.name.id]?.sorted { $0.waitingSince.orLatest < $1.waitingSince.orLatest } ?? [nil]
       let message = CallReport.MessageState(messages[stored.name.id] ?? [])
       return own.map {
-        CallReport.Row(call: stored.name.id, start: start, status: call.status, end: call.end, message: message, work: $0)
+        CallReport.Row(
+          call: stored.name.id, start: start, status: call.status, end: call.end, message: message, work: $0)
       }
     }
   }

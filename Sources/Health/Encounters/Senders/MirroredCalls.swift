@@ -18,7 +18,9 @@ struct MirroredCalls: Sendable {
   /// Looks up what a decision cannot.
   /// - Parameter replacing: the sender's resources that may replace stored ones.
   init(_ replacing: [(id: ResourceID, json: JSONValue)], in home: Nation, _ reader: CheckReader) async {
-    func own(_ type: String) -> [(id: ResourceID, json: JSONValue)] { replacing.filter { $0.json.resourceType == type } }
+    func own(_ type: String) -> [(id: ResourceID, json: JSONValue)] {
+      replacing.filter { $0.json.resourceType == type }
+    }
     let visits = own(R4.Encounter.type).filter { $0.json["location"] != nil || $0.json["period"] != nil }
     let places = own(R4.Location.type)
     guard !visits.isEmpty || !places.isEmpty else { return }
@@ -31,7 +33,9 @@ struct MirroredCalls: Sendable {
     guard let (stored, calls) = found.value else { return }
     callsAtPlace = calls
     for (id, json) in visits {
-      guard let old = stored[id].flatMap({ R4.Encounter(json: $0) }), let new = R4.Encounter(json: json) else { continue }
+      guard let old = stored[id].flatMap({ R4.Encounter(json: $0) }), let new = R4.Encounter(json: json) else {
+        continue
+      }
       if old.visitLocation != new.visitLocation { requests[id] = await reader.requests(of: id) }
       if new.start.orLatest < old.start.orEarliest { tasks[id] = await reader.tasksToMove(of: id, in: home) }
     }
@@ -44,7 +48,8 @@ struct MirroredCalls: Sendable {
         try follow(staged.id, after: old, &view)
       } else if let old = R4.Location(json: before.body), let new = R4.Location(json: staged.body) {
         for call in callsAtPlace[staged.id] ?? []
-        where try view.load(R4.Encounter.self, call)?.resource.visitLocation?.referenced(R4.Location.type) == staged.id {
+        where try view.load(R4.Encounter.self, call)?.resource.visitLocation?.referenced(R4.Location.type) == staged.id
+        {
           try move(call, from: old, to: new, lastSent: before.head, &view)
         }
       }
@@ -168,7 +173,8 @@ extension DecisionView {
       let known = try loadUnlessDamaged(R4.Location.self, knownID)?.resource, !visit.resource.isRepeated(by: known),
       try (stored(R4.Location.type, id)?.head.at).orEarliest > (stored(R4.Location.type, knownID)?.head.at).orLatest,
       let bytes = try row(Keys.oldBody(R4.Location.type, id, visit.version - 1)),
-      let former = (try? JSONValue(parsing: bytes)).flatMap({ R4.Location(json: $0) }), former.text != visit.resource.text
+      let former = (try? JSONValue(parsing: bytes)).flatMap({ R4.Location(json: $0) }),
+      former.text != visit.resource.text
     else { return nil }
     return following(visit.resource, from: former, besides: known, of: call)
   }

@@ -104,7 +104,8 @@ final class BoardEndpoint: Sendable {
     }
     let mayDispense: Bool = Nation.allCases.contains { call.pass?.writes(R4.MedicationDispense.type, in: $0) != false }
     return [
-      "queues": .array(queues), "silent": .array(silent), "refused": .array(refused), "may_dispense": .bool(mayDispense),
+      "queues": .array(queues), "silent": .array(silent), "refused": .array(refused),
+      "may_dispense": .bool(mayDispense),
     ]
   }
 

@@ -34,7 +34,8 @@ extension CallDetailsBuilder {
       var place: R4.Location? = visit.inlineVisitPlace
       if let id = reference.referenced(R4.Location.type) {
         do {
-          place = R4.Location(json: try await stored(R4.Location.type, id, near: encounter.name.id.home, in: store).json)
+          place = R4.Location(
+            json: try await stored(R4.Location.type, id, near: encounter.name.id.home, in: store).json)
         } catch  where Problem(error).status == .notFound {}
       }
       return .object(present: [
@@ -54,7 +55,9 @@ extension CallDetailsBuilder {
       let names = ids.suffix(Self.documentsMax).map { ("DocumentReference", $0) }
       let lines: [String] = try await store.within(Self.patience).current(names)
         .filter { $0.json["status"] == "current" }
-        .flatMap { StoredJSON(type: $0.name.type, id: $0.name.id, nation: $0.name.id.home ?? .england, json: $0.json).lines }
+        .flatMap {
+          StoredJSON(type: $0.name.type, id: $0.name.id, nation: $0.name.id.home ?? .england, json: $0.json).lines
+        }
       let more: [String] = ids.count > names.count ? ["\(ids.count - names.count) more documents are not listed."] : []
       return ["lines": .array((lines + more).map { .string($0.shortened(to: AmendEncounter.textBytesMax)) })]
     }
@@ -66,7 +69,9 @@ extension CallDetailsBuilder {
     .array(
       [Attendance](of: versions.compactMap { R4.Task(json: $0.json) }).map { attendance in
         let times: [JSONValue] = Attendance.steps.compactMap { step in
-          attendance.times[step].map { ["status": .string(Attendance.name(of: step)), "at": .integer($0.milliseconds)] }
+          attendance.times[step].map {
+            ["status": .string(Attendance.name(of: step)), "at": .integer($0.milliseconds)]
+          }
         }
         return .object(present: [
           "callsign": .string(attendance.callsign), "service": .text(attendance.service), "times": .array(times),

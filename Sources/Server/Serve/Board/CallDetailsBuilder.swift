@@ -246,7 +246,8 @@ struct CallDetailsBuilder: Sendable {
       shown += found.records.map { .patient($0, near: $0.home ?? .england) }
     }
     guard hidden == nil else { return json }
-    async let documents = documents(of: [found.patient].compactMap(\.self) + records.compactMap(\.id) + found.certainRecords)
+    async let documents = documents(
+      of: [found.patient].compactMap(\.self) + records.compactMap(\.id) + found.certainRecords)
     let amended = R4.Encounter(json: encounter.json)
     let notes = (amended?.notes ?? []).map {
       JSONValue.object(present: [

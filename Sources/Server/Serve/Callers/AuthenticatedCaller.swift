@@ -48,7 +48,9 @@ struct AuthenticatedCaller: Sendable {
 
   /// Whether the caller may write resources of this type. The board offers only the actions that it may take.
   func writes(_ type: String, in nation: Nation) -> Bool {
-    let put: Transaction = Transaction(success: [.put(key: Key("r/\(type)/any"), value: Value([]), wantsPrevious: false)])
+    let put: Transaction = Transaction(success: [
+      .put(key: Key("r/\(type)/any"), value: Value([]), wantsPrevious: false)
+    ])
     return refusal(of: .write(.transaction(put)), in: "\(nation)") == nil
   }
 

@@ -103,7 +103,8 @@ extension FHIROperation {
         reason, OperationParameter("outcome", "Coding").optional, OperationParameter("start", "instant").optional,
         OperationParameter("end", "instant").optional,
         OperationParameter("clinician", "string", "The clinician's name.").optional,
-        OperationParameter("sendTo", "string", "The ODS code of a practice that gets the closed call's message.").times(0, 16),
+        OperationParameter("sendTo", "string", "The ODS code of a practice that gets the closed call's message.").times(
+          0, 16),
       ],
       example: ["reason": "the wrong name was chosen", "clinician": "the duty doctor"]
     ) {

@@ -110,7 +110,8 @@ struct UnitTimeTests {
     let task = try await ward.openIncident().task
     try await ward.dispatch(unit("A1"), to: task)
     try await ward.run(RejectTask(task, reason: "diverted", unit: unit("A1")), at: start.minutes(9))
-    #expect(try await paper(UpdateUnitStatus(unit("A1"), on: task, .onScene), at: start.minutes(5)).codes == [.contradiction])
+    #expect(
+      try await paper(UpdateUnitStatus(unit("A1"), on: task, .onScene), at: start.minutes(5)).codes == [.contradiction])
     try await ward.run(WithdrawUnitStatus(unit("A1"), on: task, .onScene), at: start.minutes(10))
     #expect(try await ward.refusal(of: WithdrawUnitStatus(unit("A1"), on: task, .onScene)).code == .conflict)
     #expect(try await !ward.task(task).hasReachedPatient)
@@ -128,8 +129,11 @@ struct UnitTimeTests {
     let (call, task) = try await ward.openIncident("C3")
     let other = try await ward.openIncident("C3", on: start.minutes(minutes / 2)).task
     let due = try #require(try await ward.task(task).deadline)
-    try await ward.run(AmendEncounter.Correction(call, reason: "mistyped", start: start.minutes(minutes)), at: start.hours(3))
-    #expect(try await ward.store.dispatchQueue(of: Ward.ambulance).map(\.task) == (minutes < 0 ? [task, other] : [other, task]))
+    try await ward.run(
+      AmendEncounter.Correction(call, reason: "mistyped", start: start.minutes(minutes)), at: start.hours(3))
+    #expect(
+      try await ward.store.dispatchQueue(of: Ward.ambulance).map(\.task)
+        == (minutes < 0 ? [task, other] : [other, task]))
     #expect(try await ward.task(task).deadline == due.minutes(minutes))
   }
 }

@@ -70,7 +70,8 @@ extension EncounterDesk {
       console.warn("tasks answered before they began to wait, and left out of the times: \(report.impossibleCount)")
     }
     guard !report.untold.isEmpty else { return }
-    console.write("\nClosed without a message to a practice. To queue one: quartet encounter correct ID --tell ODS --reason TEXT\n")
+    console.write(
+      "\nClosed without a message to a practice. To queue one: quartet encounter correct ID --tell ODS --reason TEXT\n")
     var untold = TextTable(["ENCOUNTER", "START"])
     for row in report.untold { untold.add([row.call.text, row.start.shown]) }
     console.write(untold.text)

@@ -170,7 +170,8 @@ struct ChangedCallReader {
     -> [RowAddress: KeyValue]
   {
     var records: [RowAddress] = []
-    let context: [Nation: [KeyRange]] = rest.spans.isEmpty || query.types != nil ? [:] : try await reader.contextRanges(of: calls)
+    let context: [Nation: [KeyRange]] =
+      rest.spans.isEmpty || query.types != nil ? [:] : try await reader.contextRanges(of: calls)
     for span in rest.spans {
       var heads: [KeyValue] = try await currentHeads(ofContentsOf: calls, context[span.nation] ?? [], in: span.nation)
       heads.removeAll { $0.modRevision <= span.after }
