@@ -1,9 +1,9 @@
 import QuartetBase
-import QuartetEncounters
 import QuartetImport
 import QuartetJSON
 import Testing
 
+@testable import QuartetEncounters
 @testable import QuartetServe
 @testable import QuartetServerSupport
 
