@@ -84,7 +84,8 @@ import Testing
     }
     #expect(
       Set(reading).subtracting(lines.map { Array($0.prefix(2)) })
-        == Set(["release", "hold", "holds", "erase"].map { ["patient", $0] }))
+        == Set(["release", "hold", "holds", "erase"].map { ["patient", $0] })
+        .union([["outbox", "letters"], ["encounter", "report"]]))
     for words in lines {
       let recorder = Recorder()
       _ = try await shift.run(words + ["--max-age", "1h"], recorder)

@@ -40,14 +40,14 @@ final class LetterTests {
 
   @Test("Each recipient gets the service's letters once, as text in a private file, and the access log says so")
   func written() async throws {
-    let call = try await closed("--tell", "A1,B2")
-    _ = try await closed(at: "england/Y02", "--tell", "A1")
+    let call = try await closed("--tell", "A100,B200")
+    _ = try await closed(at: "england/Y02", "--tell", "A100")
     let files = try await letters()
-    #expect(files.map(LocalFiles.directory) == ["\(folder)/A1", "\(folder)/B2"])
-    #expect([folder, "\(folder)/A1", files[0]].map(mode) == [0o700, 0o700, 0o600])
+    #expect(files.map(LocalFiles.directory) == ["\(folder)/A100", "\(folder)/B200"])
+    #expect([folder, "\(folder)/A100", files[0]].map(mode) == [0o700, 0o700, 0o600])
     let page = try LocalFiles.text(of: files[1])
     #expect(page.contains("&lt;script&gt;") && !page.contains("<script") && !page.contains("\u{1B}"))
-    #expect(page.contains("two at night") && page.contains("B2, for information"))
+    #expect(page.contains("two at night") && page.contains("B200, for information"))
     #expect(try await letters() == [])
     #expect(try await (waiting("pem"), waiting("eps")) == (1, 2))
     let patient = try #require(try await shift.json("encounter", "show", call)["encounter"]?["subject"]).id()
@@ -60,12 +60,12 @@ final class LetterTests {
 
   @Test("A message waits while its file cannot be written")
   func unwritable() async throws {
-    _ = try await closed("--tell", "A1")
+    _ = try await closed("--tell", "A100")
     try LocalFiles.makeDirectory(folder)
-    try LocalFiles.replace("\(folder)/A1", with: [])
+    try LocalFiles.replace("\(folder)/A100", with: [])
     _ = try await shift.failure("outbox", "letters", "england/X26", "--to", folder)
     #expect(try await waiting("pem") == 1)
-    try LocalFiles.remove("\(folder)/A1")
+    try LocalFiles.remove("\(folder)/A100")
     #expect(try await letters().count == 1)
   }
 
@@ -78,10 +78,10 @@ final class LetterTests {
     let agent = Agent(user: "desk", role: "", organisation: "", software: "tests")
     let opened = try await shift.store.perform(opening, as: Request(by: agent, at: .now, deadline: .seconds(600)))
       .result
-    try await shift.json("encounter", "close", opened.encounter.id.text, "--outcome", "182992009", "--tell", "A1")
+    try await shift.json("encounter", "close", opened.encounter.id.text, "--outcome", "182992009", "--tell", "A100")
     #expect(try await shift.result("outbox", "letters", "england/X26", "--to", folder).exit == .partly)
     #expect(try LocalFiles.names(in: folder) == [])
-    #expect(try await letters("--break-glass", "the practice must know").count == 1)
+    #expect(try await letters("--break-glass", "--reason", "the practice must know").count == 1)
     #expect(try await shift.text("patient", "accesses", opened.patient.text).contains("the practice must know"))
   }
 
@@ -94,16 +94,16 @@ final class LetterTests {
     try LocalFiles.makeDirectory(folder)
     func untold() async throws -> [String] {
       try await shift.json(
-        "encounter", "report", "england/X26", "--since", "1/1/2020 00:00", "--output", "\(folder)/r.csv"
+        "encounter", "report", "england/X26", "--since", "1/1/2020 00:00", "--out", "\(folder)/r.csv"
       )
       .elements("without_practice").map { try #require($0["encounter"]).id() }
     }
     #expect(try await untold() == [call])
     #expect(try LocalFiles.text(of: "\(folder)/r.csv").contains(",\"'=1+1, x\","))
-    for practice in ["A1", "B2", "B2"] {
+    for practice in ["A100", "B200", "B200"] {
       try await shift.json("encounter", "correct", call, "--tell", practice, "--reason", "known")
     }
     #expect(try await untold() == [])
-    #expect(try await letters().map(LocalFiles.directory) == ["\(folder)/B2"])
+    #expect(try await letters().map(LocalFiles.directory) == ["\(folder)/B200"])
   }
 }

@@ -97,6 +97,8 @@ struct SurfaceTests {
     try await walk.run("dispatch release \(task) --lease 1")
     try await walk.run("encounter allocate \(task) --unit A1")
     try await walk.run("dispatch unit \(task) --unit A1 --status mobile")
+    try await walk.run("dispatch unit \(task) --unit A1 --status on-scene")
+    try await walk.run("dispatch withdraw \(task) --unit A1 --status on-scene")
     try await walk.run("dispatch reject \(task) --unit A1 --reason puncture")
     try await walk.run("dispatch move \(task) --to-service england/RYA --reason nearer")
     try await walk.run("dispatch stand-down \(task) --reason recovered")

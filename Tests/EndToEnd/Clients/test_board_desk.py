@@ -110,7 +110,7 @@ class Desk(DeskTest):
             expect(row(page, name)).to_contain_text(text)
         expect(row(page, "Also")).to_contain_text("home visit, urgent")
         expect(row(page, "Documents")).to_contain_text("1 document")
-        self.fill(page, "Visit or other", "is in the queue", label="home visit", priority="Within 2")
+        self.fill(page, "Visit or other", "is in the queue", label="home visit", priority="Within 2 h")
         page.locator("#call-actions").get_by_role("button", name="Claim").press("Enter")
         expect(row(page, "Now")).to_contain_text(re.compile(r"waited 1.h 3\d.min. You have it"))
         self.fill(page, "Allergy", "allergy is recorded", substance="penicillin")
@@ -131,12 +131,14 @@ class Desk(DeskTest):
         self.fill(pharmacy, "Pharmacy", "Prescription F123", number="f123")
         expect(pharmacy.locator("#question")).to_contain_text(re.compile("Testpatient.*penicillin.*14 tablets"))
         self.fill(pharmacy, None, "✓ The dispense of 1 item", pharmacy="FH542")
-        for _ in range(2):
+        for is_mistake in (True, False):
             self.fill(page, "Book", "Book at england/2000777", id="2000777")
             page.locator("#question select").press("End")
             self.fill(page, None, "is booked")
-            if self.get(f"Appointment?for-encounter={call}")["total"] == 1:
-                self.fill(page, "Cancel one", "is cancelled", reason="the wrong time")
+            expect(row(page, "Also")).to_contain_text("Appointment: booked")
+            if is_mistake:
+                self.fill(page, "Cancel one", "✓ The booking", order="Appointment", reason="the wrong time")
+                expect(row(page, "Also")).to_contain_text("Appointment: cancelled")
         self.picture(page, "panel")
         self.fill(page, "Complete", "✓ Completed", outcome="seen at home", ends=True, result="Medicine")
         expect(row(page, "Practice")).to_contain_text("No message")

@@ -23,7 +23,7 @@ struct MirroredCallTests {
   }
 
   private func place(_ id: String, _ text: String) -> JSONValue {
-    Own.resource("Location", id).with("description", .string(text))
+    Own.resource("Location", id).with("identifier", nil).with("description", .string(text))
   }
 
   private var moved: JSONValue { visit.with("location", [["location": Own.link("Location/l2")]]) }

@@ -100,7 +100,7 @@ struct ServeSilenceTests {
         timeout: .seconds(1))
       return await BoardEndpoint.queues(call)
     }
-    #expect(await menu(for: nil) == ["queues": [], "silent": ["wales"], "refused": []])
+    #expect(await menu(for: nil) == ["queues": [], "silent": ["wales"], "refused": [], "may_dispense": true])
     let stranger = AuthenticatedCaller(caller: Caller(try #require(Principal("a/token/desk"))), rules: AccessRules())
     #expect(await menu(for: stranger)["refused"]?.array?.count == 4)
   }

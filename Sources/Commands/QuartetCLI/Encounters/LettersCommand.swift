@@ -15,7 +15,9 @@ extension MessageCommands {
     arguments: [DeskWords.queue],
     options: [
       OptionSpec("--to", "FOLDER", "Where to write. Only you can read what the command puts there."),
-      OptionSpec("--break-glass", "REASON", "Also write the letters of restricted patients, and log this reason."),
+      OptionSpec(
+        "--break-glass", nil, "Also write the letters of restricted patients; with --reason, which is logged."),
+      DeskWords.reason,
       DeskWords.purpose, DeskWords.reader,
     ] + DeskWords.reading,
     examples: [.init("quartet outbox letters england/X26 --to letters", "Write the letters of the service X26.")],
@@ -75,9 +77,10 @@ extension EncounterDesk {
     let restriction: RestrictionStatus = await store.within(timeout).restrictions(of: [subject])[subject] ?? .unchecked
     var access: Access = try invocation.access(to: subject)
     if restriction != .unrestricted {
-      guard let reason = invocation.text("--break-glass")?.unlessBlank else {
+      guard invocation.has("--break-glass"), let reason = invocation.text("--reason")?.unlessBlank else {
         let cause: String = restriction.isRestricted ? "is restricted" : "may be restricted, which could not be checked"
-        throw EncounterError(.unauthorised, "the patient's record \(cause): to write it, add --break-glass REASON")
+        throw EncounterError(
+          .unauthorised, "the patient's record \(cause): to write it, add --break-glass and --reason")
       }
       access.breakGlass = reason
       access.isUnchecked = restriction == .unchecked

@@ -45,7 +45,9 @@ extension StoreContext {
   /// Lists the documents that are filed under these patient records, such as special patient notes.
   package func documents(of patients: [ResourceID]) async throws(EncounterError) -> [ResourceID] {
     var reader = RecordReader(self)
-    let ranges: [KeyRange] = patients.map { KeyRange(prefix: Key(Keys.filing($0) + "DocumentReference/")) }
+    let ranges: [KeyRange] = Set(patients.map(Keys.filing)).sorted().map {
+      KeyRange(prefix: Key($0 + "DocumentReference/"))
+    }
     return try await reader.names(in: Dictionary(uniqueKeysWithValues: Nation.allCases.map { ($0, ranges) })).map(\.id)
   }
 

@@ -20,7 +20,7 @@ extension StoredJSON {
     case R4.Appointment.type: return ["Appointment: " + Self.joined(status, json["start"]?.instant?.clockText)]
     case R4.ServiceRequest.type where R4.ServiceRequest(json: json)?.isOutsideQueues == true:
       return [
-        "Open request, in no queue here: "
+        "Open request in the supplier's system:  "
           + Self.joined(json["code"]?.conceptText ?? "not named", json["priority"]?.string)
       ]
     case "DocumentReference":

@@ -172,6 +172,10 @@ package struct ReadAhead {
       for version in (1..<max(head.version, 1)).prefix(CallOverview.versionsMax) {
         add([Keys.oldHead(parts[1], id, version), Keys.oldBody(parts[1], id, version)], type: parts[1], of: nation)
       }
+    case ("v", R4.Task.type, let id?):
+      guard let head = ResourceHead(row.value?.bytes ?? []) else { return }
+      let versions = (1..<max(head.version, 1)).prefix(CallOverview.versionsMax)
+      add(versions.map { Keys.oldBody(parts[1], id, $0) }, type: parts[1], of: nation)
     case ("v", R4.Location.type, _):
       if let head = ResourceHead(row.value?.bytes ?? []) { add([Keys.request(head.request)], type: "rq", of: nation) }
     default: break

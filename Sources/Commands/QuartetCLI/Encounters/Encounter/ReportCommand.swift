@@ -8,18 +8,18 @@ extension EncounterCommands {
     "report", "Report a service's calls of a period, with their times",
     discussion: """
       Prints the count, mean and 90th centile of response times by category, and lists the calls that were closed \
-      without a message to a practice. --output gets a row for each task, with all its times. A call belongs to the \
+      without a message to a practice. --out gets a row for each task, with all its times. A call belongs to the \
       period in which it began. Exit code 75: calls may be missing, and a warning says why.
       """,
     arguments: [DeskWords.queue],
     options: [
       OptionSpec("--since", "TIME", "The start of the period.", .moment),
       OptionSpec("--before", "TIME", "The end of the period. Default none.", .moment),
-      OptionSpec("--output", "FILE", "Write the rows to this CSV file."), DeskWords.purpose, DeskWords.reader,
+      OptionSpec("--out", "FILE", "Write the rows to this CSV file."), DeskWords.purpose, DeskWords.reader,
     ] + DeskWords.reading,
     examples: [
       .init(
-        "quartet encounter report england/RX6 --since '10/1/2026 19:00' --output night.csv",
+        "quartet encounter report england/RX6 --since '10/1/2026 19:00' --out night.csv",
         "Report the calls since the start of the night shift.")
     ],
     work: { try await $0.reportCalls() })
@@ -31,8 +31,8 @@ extension EncounterDesk {
     guard let start = try moment("--since") else {
       throw CommandFailure.usage("--since is needed: specify the start of the period")
     }
-    let path: String? = invocation.text("--output")
-    guard path != "-" else { throw CommandFailure.usage("--output takes a file, because the figures are printed") }
+    let path: String? = invocation.text("--out")
+    guard path != "-" else { throw CommandFailure.usage("--out takes a file, because the figures are printed") }
     let file: OutputFile? = try path.map { try OutputFile($0) }
     let timeout: Interval = try invocation.timeout()
     let silent: [Nation] = try await store.silentNations(within: min(timeout, .seconds(1)))
