@@ -10,6 +10,8 @@ function changes(old, now, isWhole) {
   if (!old) return [isWhole ? `Joined the queue as ${now.priority}` : "Earlier events are left out"];
   const added = now.support.filter((unit) => !old.support.includes(unit));
   const left = old.support.filter((unit) => ![now.lead, ...now.support].includes(unit));
+  // A late entry that completes a task names its unit again, although that has left.
+  const isCompletedLate = !old.lead && now.unit_status === "clear";
   const told = [
     now.priority !== old.priority && `Changed from ${old.priority} to ${now.priority}`,
     now.start !== old.start && now.start && `It waits since ${when(now.start)}`,
@@ -18,10 +20,10 @@ function changes(old, now, isWhole) {
     left.length > 0 && `${left.join(", ")} left`,
     now.service !== old.service && `Moved to the queue of ${now.service}`,
     now.holder && now.holder !== old.holder && `Claimed by ${now.holder}`,
-    now.lead && now.lead !== old.lead && (old.lead ? `${old.lead} left, and ${now.lead} leads` : `${now.lead} was sent`),
+    now.lead && now.lead !== old.lead && !isCompletedLate && (old.lead ? `${old.lead} left, and ${now.lead} leads` : `${now.lead} was sent`),
     old.lead && !now.lead && `${old.lead} was taken off`,
     old.holder && !now.holder && now.status === "requested" && "Put back in the queue",
-    now.unit_status && now.unit_status !== old.unit_status && now.withdrawn_at === old.withdrawn_at && `${now.lead} is ${words(now.unit_status)}`,
+    now.unit_status && now.unit_status !== old.unit_status && now.withdrawn_at === old.withdrawn_at && !isCompletedLate && `${now.lead} is ${words(now.unit_status)}`,
     now.missed && (now.missed !== old.missed || now.missed_at !== old.missed_at) && `Entered later: ${words(now.missed)}`,
     now.withdrawn && now.withdrawn_at !== old.withdrawn_at && `Withdrawn as false: ${words(now.withdrawn)}`,
     added.length > 0 && `${added.join(", ")} was sent as support`,
