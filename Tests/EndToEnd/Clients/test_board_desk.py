@@ -38,9 +38,14 @@ class Desk(DeskTest):
                 field.press_sequentially(value)
             else:
                 field.fill(value)
-        self.picture(page, button or "next")
+        self.picture(page, page.locator("#question-title").inner_text().replace("/", " "))
         page.locator("#question-confirm").press("Enter")
         expect(page.locator("#notice, #question-title").filter(has_text=expected).first).to_be_visible()
+
+    def cancel(self, page, entry, expected):
+        page.get_by_role("button", name="Cancel one").press("Enter")
+        page.locator("#question").get_by_label(entry).press("Space")
+        self.fill(page, None, expected, reason="a slip")
 
     def picture(self, page, name):
         """Saves screenshots in the folder that QUARTET_PICTURES names, if it is set."""
@@ -130,14 +135,20 @@ class Desk(DeskTest):
 
         self.fill(pharmacy, "Pharmacy", "Prescription F123", number="f123")
         expect(pharmacy.locator("#question")).to_contain_text(re.compile("Testpatient.*penicillin.*14 tablets"))
+        pharmacy.get_by_label("If some is still owed").fill("4")
         self.fill(pharmacy, None, "✓ The dispense of 1 item", pharmacy="FH542")
+        self.fill(pharmacy, "Pharmacy", "Prescription F123", number="F123")
+        expect(pharmacy.locator("#question")).to_contain_text("A part has been handed over already")
+        self.picture(pharmacy, "part")
+        pharmacy.get_by_label("Testmycin").press("Space")
+        self.fill(pharmacy, None, "✓ The dispense of 1 item")
         for is_mistake in (True, False):
             self.fill(page, "Book", "Book at england/2000777", id="2000777")
             page.locator("#question select").press("End")
             self.fill(page, None, "is booked")
             expect(row(page, "Also")).to_contain_text("Appointment: booked")
             if is_mistake:
-                self.fill(page, "Cancel one", "✓ The booking", order="Appointment", reason="the wrong time")
+                self.cancel(page, "Appointment: booked", "✓ The booking")
                 expect(row(page, "Also")).to_contain_text("Appointment: cancelled")
         self.picture(page, "panel")
         self.fill(page, "Complete", "✓ Completed", outcome="seen at home", ends=True, result="Medicine")
@@ -152,6 +163,12 @@ class Desk(DeskTest):
         texts = ["To Z00101", "<b>fever</b>", "penicillin", "Testmycin 250mg, completed", "booked", "seen at home"]
         for text in texts:
             expect(letter.locator("body")).to_contain_text(text)
+        expect(row(page, "Practice")).to_contain_text("Z00101")
+        self.cancel(page, "Allergy: penicillin", "✓ The allergy")
+        [correction] = self.quartet("outbox", "letters", self.service, "--to", folder)["files"]
+        letter.goto(pathlib.Path(correction).as_uri())
+        expect(letter.locator("body")).to_contain_text(f"replaces letter {pathlib.Path(path).stem}")
+        expect(letter.locator("body")).not_to_contain_text("penicillin")
         [line] = self.download_report(page)
         expected = {"call": call.split("/")[1], "label": "home visit", "practice_message": "sent"}
         self.assertEqual({name: line[name] for name in expected}, expected)

@@ -83,6 +83,45 @@ struct MirroredCallTests {
     #expect(try await addresses() == ["9 New Street, earlier-address the pier"])
   }
 
+  @Test("A request has the visit's address by default, and one with the old address undoes no correction")
+  func laterRequests() async throws {
+    try await ambulance(to: nil)
+    #expect(try await addresses() == ["17 Mill Lane"])
+    _ = try await ward.put(place("l1", "9 New Street"))
+    try await ambulance()
+    #expect(try await addresses() == ["9 New Street"])
+  }
+
+  @Test("A new address reaches a call that is stored in another nation than its Location")
+  func otherNation() async throws {
+    let home: JSONValue = ["tag": [["system": .string(Vocabulary.homeTag), "code": "wales"]]]
+    _ = try await ward.put(Own.resource("Patient", "p2").with("meta", home))
+    _ = try await ward.put(visit.with("id", "v2").with("identifier", nil).with("subject", Own.link("Patient/p2")))
+    try #require(try await ward.storedName("Encounter/v2").hasPrefix("Encounter/w-"))
+    try await ward.does("Encounter/v2/$requestAmbulance", ["service": "england/RX6", "priority": "C3"])
+    #expect(try await ward.put(place("l1", "9 New Street")) == "200")
+    #expect(try await addresses() == ["9 New Street"])
+    #expect(try await lab.faults() == [])
+  }
+
+  @Test("After a triage and an amendment, only what the sender changes reaches the task")
+  func afterOperations() async throws {
+    func sent(_ code: JSONValue, _ complaint: JSONValue, _ serial: JSONValue) -> JSONValue {
+      visit.with("priority", ["coding": [["code": code]]]).with("reasonCode", [["text": complaint]])
+        .with("type", [["text": serial]])
+    }
+    _ = try await ward.put(sent("C2", "a fall", "1"))
+    try await ambulance()
+    try await ward.does("Encounter/v1/$setDisposition", ["disposition": Sample.outcome, "priority": "C3"])
+    try await ward.does("Encounter/v1/$amendEncounter", ["complaint": "hip pain"])
+    for serial: JSONValue in ["2", "3"] { _ = try await ward.put(sent("C2", "a fall", serial)) }
+    #expect(try await lab.store.dispatchQueue(of: service).map(\.priorityCode) == ["C3"])
+    for serial: JSONValue in ["4", "5"] { _ = try await ward.put(sent("C1", "not breathing", serial)) }
+    #expect(try await lab.store.dispatchQueue(of: service).map(\.priorityCode) == ["C1"])
+    let notes = try await R4.Encounter(json: ward.get("Encounter/v1"))?.notes.map(\.text)
+    #expect(notes?.map { $0.split(separator: " ").last } == ["breathing", "C1"])
+  }
+
   @Test("A priority raises the task, and never lowers it")
   func priority() async throws {
     try await ambulance()

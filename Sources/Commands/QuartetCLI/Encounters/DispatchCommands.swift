@@ -116,11 +116,10 @@ enum DispatchCommands {
       .init("quartet dispatch unit TASK --unit A1 --status clear", "Record that A1 has finished and is free."),
     ],
     work: { desk in
-      let isSending = desk.invocation.text("--status") == Attendance.name(of: nil)
-      guard !isSending || desk.invocation.has("--at") else {
+      let status = try desk.neededUnitStep()
+      guard status != nil || desk.invocation.has("--at") else {
         throw CommandFailure.usage("--status sent needs --at. To send a unit now, use 'quartet encounter allocate'")
       }
-      let status = isSending ? nil : try desk.neededUnitStatus()
       let task = try await desk.subject(R4.Task.type, "TASK")
       let unit = try await desk.unit(of: task)
       let done =
@@ -141,17 +140,17 @@ enum DispatchCommands {
     options: [
       OptionSpec("--unit", "CALLSIGN", "Which unit.", .callsign),
       OptionSpec("--service", "NATION/ODS", "The unit's service. Default the task's.", .service),
-      OptionSpec("--status", "STATUS", "mobile, on-scene, conveying or at-hospital.",
-        .word(UnitStatus.allCases.map(\.rawValue))),
+      OptionSpec("--status", "STATUS", "mobile, on-scene, conveying or at-hospital; or sent, for all its times.",
+        .word(Attendance.steps.map(Attendance.name))),
     ] + DeskWords.writing,
     examples: [.init("quartet dispatch withdraw TASK --unit A1 --status on-scene", "Record that A1 has not arrived.")],
     make: { desk in
-      let status = try desk.neededUnitStatus()
+      let status = try desk.neededUnitStep()
       let task = try await desk.subject(R4.Task.type, "TASK")
       return WithdrawUnitStatus(try await desk.unit(of: task), on: task, status)
     },
     answer: { operation, task in
-      DeskAnswer("task", task, "\(operation.unit.callsign) \(operation.status.rawValue) is withdrawn")
+      DeskAnswer("task", task, "\(operation.unit.callsign) \(Attendance.name(of: operation.status)) is withdrawn")
     })
 
   private static let find = DeskCommand(
@@ -260,7 +259,9 @@ extension EncounterDesk {
     return time.milliseconds / 1_000
   }
 
-  fileprivate func neededUnitStatus() throws(CommandFailure) -> UnitStatus {
+  /// Returns nil for `sent`.
+  fileprivate func neededUnitStep() throws(CommandFailure) -> UnitStatus? {
+    guard invocation.text("--status") != Attendance.name(of: nil) else { return nil }
     guard let status = try member("--status", of: UnitStatus.self) else {
       throw .usage("--status is needed: \(UnitStatus.allCases.map(\.rawValue).joined(separator: ", "))")
     }

@@ -86,11 +86,17 @@ extension DecisionView {
     return places
   }
 
-  mutating func isFromAmendment(_ place: ResourceID) throws(DecisionStop) -> Bool {
-    guard let head = try row(Keys.head(R4.Location.type, place)).flatMap({ ResourceHead($0) }),
+  /// A sender's PUT corrects the address as an amendment does.
+  private mutating func isFromAmendment(_ place: ResourceID) throws(DecisionStop) -> Bool {
+    [AmendEncounter.name, StoreResources.name, FollowVisitLocation.name].contains(try operation(thatStored: place))
+  }
+
+  /// Returns nil for a Location that was imported or sent as such.
+  mutating func operation(thatStored place: ResourceID) throws(DecisionStop) -> String? {
+    guard let head = try row(Keys.head(R4.Location.type, place)).flatMap({ ResourceHead($0) }), !head.isImported,
       let record = try row(Keys.request(head.request))
-    else { return false }
-    return (try? JSONValue(parsing: record))?["operation"]?.string == AmendEncounter.name
+    else { return nil }
+    return (try? JSONValue(parsing: record))?["operation"]?.string
   }
 }
 

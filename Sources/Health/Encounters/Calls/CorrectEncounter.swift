@@ -20,6 +20,7 @@ extension AmendEncounter {
     /// The name of the clinician who dealt with the call.
     public var clinician: String?
     /// The ODS codes of the practices that get the message of a finished call, in place of any earlier recipients.
+    /// A practice that has had the message gets a correction, such as after a prescription was cancelled.
     public var sendTo: [String]?
     private var tasks: [R4.Task] = []
 
@@ -49,7 +50,7 @@ extension AmendEncounter {
       view.note(encounter: encounter, patient: loaded.resource.patient)
       var call: R4.Encounter = try corrected(loaded.resource, view)
       var isChanged: Bool = correctedValues(in: call) != correctedValues(in: loaded.resource)
-      if let sendTo, try !view.isReported(loaded, to: sendTo) { isChanged = true }
+      if let sendTo, try !view.isWaiting(loaded, to: sendTo) { isChanged = true }
       guard isChanged else {
         return Arranged(encounter: VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version))
       }

@@ -17,7 +17,7 @@ extension StoredJSON {
       ]
     case R4.QuestionnaireResponse.type: return Self.answers(in: json)
     case R4.CarePlan.type: return [json["description"]?.string].compactMap(\.self).map { "Advice: \($0)" }
-    case R4.Appointment.type: return ["Appointment: " + Self.joined(status, json["start"]?.instant?.clockText)]
+    case R4.Appointment.type: return ["Appointment: " + Self.joined(status, json["start"]?.instant?.clockText, clinic)]
     case R4.ServiceRequest.type where R4.ServiceRequest(json: json)?.isOutsideQueues == true:
       return [
         "Open request in the supplier's system:  "
@@ -29,16 +29,37 @@ extension StoredJSON {
       return ["Document: " + Self.joined(kind, title ?? "no title", json["date"]?.instant?.clockText)]
     case R4.MedicationRequest.type:
       let quantity: String? = json["dispenseRequest"]?["quantity"]?.quantityText
-      return ["Prescribed: " + Self.joined(medicineName, status, quantity, json.dosageText)]
+      let form: String? = R4.MedicationRequest(json: json)?.prescriptionWords.joined(separator: ", ").unlessBlank
+      let prescriber: String? = json["requester"]?["display"]?.string.map { "by \($0)" }
+      return ["Prescribed: " + Self.joined(medicineName, status, quantity, json.dosageText, form, prescriber)]
+    case "MedicationAdministration", "MedicationStatement":
+      let dose: String? = json["dosage"]?["dose"]?.quantityText
+      let time: String? = (json["effectiveDateTime"] ?? json["effectivePeriod"]?["start"])?.instant?.clockText
+      let verb: String = type == "MedicationStatement" ? "Reported medicine" : "Administration"
+      let text: String? = json["dosage"]?["text"] == nil && dose != nil ? nil : json.dosageText
+      return ["\(verb): " + Self.joined(medicineName, status, dose, text, json["dosage"]?["route"]?.conceptText, time)]
     case "Observation", "Condition", "Procedure":
       let doubt = status == "not-done" ? "not done" : json["verificationStatus"]?.conceptText
-      let values = ([json] + json.elements("component")).map(Self.value) + [doubt]
+      let components: [String?] = json.elements("component").map { part in
+        Self.value(in: part).map { [part["code"]?.conceptText, $0].compactMap(\.self).joined(separator: " ") }
+      }
+      let values: [String?] = [Self.value(in: json)] + components + [doubt]
       return ["\(type): " + ([json["code"]?.conceptText] + values).compactMap(\.self).joined(separator: ", ")]
     default: return []
     }
   }
 
-  private var medicineName: String { json.medicine?.conceptText ?? "a medicine" }
+  private var clinic: String? {
+    let actors: [JSONValue] = json.elements("participant").compactMap { $0["actor"] }
+    let others: [JSONValue] = actors.filter { $0.referenced(R4.Patient.type) == nil }
+    return others.lazy.compactMap { $0["display"]?.string ?? $0["identifier"]?["value"]?.string }.first.map {
+      "at \($0)"
+    }
+  }
+
+  private var medicineName: String {
+    json.medicine?.conceptText ?? json["medicationReference"]?["display"]?.string ?? "a medicine"
+  }
 
   private static func joined(_ texts: String?...) -> String { texts.compactMap(\.self).joined(separator: ", ") }
 

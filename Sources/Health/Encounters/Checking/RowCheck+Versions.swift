@@ -96,8 +96,10 @@ extension RowCheck {
       report(7, "version \(number) has lost its claim number", name)
     }
     guard before.kind != nil else { return }
-    // A join or a paper form may move the start earlier.
-    if now.clockStart.orLatest > before.clockStart.orLatest {
+    // A join or a paper form may move the start earlier. Only a correction of the call's start may move it later.
+    if now.clockStart.orLatest > before.clockStart.orLatest,
+      rows.record(version.head.request, of: nation)?.operation != AmendEncounter.Correction.name
+    {
       report(8, "version \(number) postpones the start of the task's waiting time", name)
     }
     // Only `DowngradePriority` may make a task less urgent, which means a higher rank.

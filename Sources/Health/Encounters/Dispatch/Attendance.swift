@@ -47,9 +47,14 @@ extension [Attendance] {
       }
       for entry in task.withdrawnStatuses where previous?.withdrawnStatuses.contains(entry) != true {
         let place: Int? = lastIndex { $0.isOf(entry.callsign, service: entry.service) && $0.times[entry.status] != nil }
-        if let place { self[place].times[entry.status] = nil }
+        if let place { withdraw(entry.status, at: place) }
       }
     }
+  }
+
+  /// Withdrawing the sending withdraws the whole attendance.
+  mutating func withdraw(_ step: UnitStatus?, at place: Int) {
+    if step == nil { remove(at: place) } else { self[place].times[step] = nil }
   }
 
   private mutating func followCrew(from previous: R4.Task?, to task: R4.Task) {
@@ -66,8 +71,8 @@ extension [Attendance] {
       let known: Int? = lastIndex { $0.isOf(unit.callsign, service: task.service) }
       // A late entry that completes a task names the unit again, although it has left.
       if old == nil, known != nil, unit.status == .clear { continue }
-      if old == nil || known == nil { append(Attendance(callsign: unit.callsign, service: task.service)) }
-      let place: Int = old == nil ? count - 1 : known ?? count - 1
+      if old == nil { append(Attendance(callsign: unit.callsign, service: task.service)) }
+      guard let place = old == nil ? count - 1 : known else { continue }
       if old == nil || (unit.status?.order ?? -1) > (old?.status?.order ?? -1) {
         self[place].times[unit.status] = task.statusTime(of: unit.callsign) ?? changed
       }

@@ -2,7 +2,7 @@ import QuartetBase
 
 extension AllocateUnit {
   /// Records when a unit was sent, without putting it on the task. That is right for a request from paper if the unit
-  /// has been on the task already, or has since been sent to another.
+  /// has been on the task already or has since been sent to another, or if the task has ended.
   ///
   /// - Returns: nil if the unit is to be put on the task.
   func recordIfPast(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID? {
@@ -19,13 +19,13 @@ extension AllocateUnit {
         throw .refused(EncounterError(.invalidTransition, text, about: [loaded.reference]))
       }
     } else {
-      guard loaded.resource.status?.isOpen == true, loaded.resource.service == unit.service.code,
-        let later = try presentAttendance(&view), later.times[nil].orEarliest > view.at
-      else { return nil }
+      guard loaded.resource.service == unit.service.code, try isPastJob(loaded.resource, &view) else { return nil }
       let text: String =
-        "the unit is on a later task now, so this was recorded as a past job. "
+        "this was recorded as a past job, and the unit was not put on the task. "
         + "The task stays open until you enter the unit's arrival and 'clear' with their times"
-      view.warnings.append(EncounterWarning(.taskStands, text, about: [loaded.reference]))
+      if loaded.resource.status?.isQueued == true {
+        view.warnings.append(EncounterWarning(.taskStands, text, about: [loaded.reference]))
+      }
     }
     var changed: R4.Task = loaded.resource
     changed.add(
@@ -34,6 +34,13 @@ extension AllocateUnit {
       changed.noteStatusTime(of: unit, view.at)
     }
     return try view.update(loaded, changed)
+  }
+
+  private func isPastJob(_ job: R4.Task, _ view: inout DecisionView) throws(DecisionStop) -> Bool {
+    guard job.status?.isOpen == true else { return job.successor == nil && view.at < job.changed.orEarliest }
+    // The unit that this one supports was entered as a past job, so the task has no leading unit.
+    if part == .support, job.lead == nil, job.missedStatuses.contains(where: { $0.status == nil }) { return true }
+    return try (presentAttendance(&view)?.times[nil]).orEarliest > view.at
   }
 
   /// Returns the unit's attendance on the task that it is on now.

@@ -80,12 +80,11 @@ public struct RequestAmbulance: EncounterOperation {
   private func firstPlace(_ view: inout DecisionView, _ call: Loaded<R4.Encounter>) throws(DecisionStop) -> VersionedID
   {
     guard location.isEmpty else { return try view.createInMinute(location, role: "location") }
-    if let known = try view.place(of: call, requests: earlier),
-      try view.loadUnlessDamaged(R4.Location.self, known)?.resource.isEmpty == false
-    {
-      if let corrected = try view.correctedVisitPlace(of: call, since: known) {
-        return try view.createInMinute(corrected, role: "location")
-      }
+    let known: ResourceID? = try view.place(of: call, requests: earlier)
+    if let visit = try view.visitPlace(forNewTaskOf: call, besides: known) {
+      return try view.createInMinute(visit, role: "location")
+    }
+    if let known, try view.loadUnlessDamaged(R4.Location.self, known)?.resource.isEmpty == false {
       return VersionedID(type: R4.Location.type, id: known, version: 1)
     }
     view.warnings.append(

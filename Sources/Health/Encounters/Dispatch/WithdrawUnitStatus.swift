@@ -10,9 +10,10 @@ public struct WithdrawUnitStatus: EncounterOperation {
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var task: ResourceID
   public var unit: Unit
-  public var status: UnitStatus
+  /// Nil withdraws that the unit was sent, with all its times. A unit that is still on an open task needs ``RejectTask``.
+  public var status: UnitStatus?
 
-  public init(_ unit: Unit, on task: ResourceID, _ status: UnitStatus) {
+  public init(_ unit: Unit, on task: ResourceID, _ status: UnitStatus?) {
     self.task = task
     self.unit = unit
     self.status = status
@@ -28,21 +29,28 @@ public struct WithdrawUnitStatus: EncounterOperation {
         + "the right time. If the unit is still at work, send it again, after a new request if the task has ended"
       throw .refused(EncounterError(.invalidTransition, text, about: [loaded.reference]))
     }
+    guard status != nil || loaded.resource.status?.isOpen != true || loaded.resource.member(unit) == nil else {
+      let text: String = "the unit is still on the task: divert it or reject the task for it first"
+      throw .refused(EncounterError(.invalidTransition, text, about: [loaded.reference]))
+    }
     var attendances: [Attendance] = try view.attendances(on: loaded)
     guard unit.service.nation == view.home,
       let place = attendances.lastIndex(where: { $0.isOf(unit) && $0.times[status] != nil })
     else {
-      let text: String = "this unit has no status '\(status.rawValue)' on the task: check the callsign and the status"
+      let text: String =
+        "this unit has no status '\(Attendance.name(of: status))' on the task: check the callsign and the status"
       throw .refused(EncounterError(.conflict, text, about: [loaded.reference]))
     }
-    attendances[place].times[status] = nil
+    let before: Attendance = attendances[place]
+    attendances.withdraw(status, at: place)
     var changed: R4.Task = loaded.resource
     changed.add(
       R4.Task.MissedStatus(
-        callsign: attendances[place].callsign, status: status, at: view.now, service: unit.service.code),
+        callsign: before.callsign, status: status, at: view.now, service: unit.service.code),
       isWithdrawal: true)
-    stepBack(on: &changed, after: attendances[place], at: view.at)
-    if status.hasReachedPatient, !attendances.contains(where: \.hasReachedPatient) {
+    stepBack(on: &changed, after: before, at: view.at)
+    if status == nil, unit.answers(to: changed.clearedUnit) { changed.clearedUnit = nil }
+    if before.hasReachedPatient, !attendances.contains(where: \.hasReachedPatient) {
       changed.setNotReached()
       if changed.status == .completed {
         let text: String =
@@ -54,7 +62,7 @@ public struct WithdrawUnitStatus: EncounterOperation {
   }
 
   private func stepBack(on task: inout R4.Task, after attendance: Attendance, at now: Instant) {
-    guard let member = task.member(unit), member.status == status else { return }
+    guard let status, let member = task.member(unit), member.status == status else { return }
     let previous: UnitStatus? = UnitStatus.allCases.last { $0.order < status.order && attendance.times[$0] != nil }
     if member.callsign == task.lead {
       task.setUnitStatus(previous)

@@ -11,9 +11,10 @@ extension DecisionView {
       !codes.isEmpty && codes.allSatisfy(Service.isCode), path, "give at least one recipient, each as an ODS code")
   }
 
-  /// Returns whether the call's latest report is waiting for these practices, or has reached them.
-  mutating func isReported(_ call: Loaded<R4.Encounter>, to recipients: [String]) throws(DecisionStop) -> Bool {
-    guard let last = try latestReport(of: call.id), ![.notDone, .stopped].contains(last.resource.status) else {
+  /// Returns whether the call's latest report is for these practices, and still waits without ever having been claimed.
+  mutating func isWaiting(_ call: Loaded<R4.Encounter>, to recipients: [String]) throws(DecisionStop) -> Bool {
+    guard let last = try latestReport(of: call.id), last.resource.status == .preparation, last.resource.lease == nil
+    else {
       return false
     }
     return try firstPatient(of: last) == call.resource.patient && last.resource.recipients == recipients.map(codeText)

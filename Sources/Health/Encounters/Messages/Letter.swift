@@ -69,13 +69,29 @@ extension Letter {
     }
     sections = [
       person, ("Call", Self.lines(of: call, callID)), ("Allergies recorded in this call", allergies),
-      ("Medicines", lines(R4.MedicationRequest.type, R4.MedicationDispense.type)),
+      (
+        "Medicines",
+        lines(R4.MedicationRequest.type, R4.MedicationDispense.type, "MedicationAdministration", "MedicationStatement")
+      ),
       ("Appointments", lines(R4.Appointment.type)),
       ("Findings and advice", lines("Observation", "Condition", "Procedure", R4.CarePlan.type)),
       ("Notes", call.notes.map { "\($0.at?.clockText ?? "") \($0.text)" }),
-      ("Ambulances, callbacks and requests", lines(R4.Task.type, R4.ServiceRequest.type)),
+      ("Ambulances, callbacks and visits", lines(R4.Task.type)),
       ("Triage answers", lines(R4.QuestionnaireResponse.type)), ("Documents", lines("DocumentReference")),
+      ("Not shown here: ask the service", Self.omitted(among: valid)),
     ]
+  }
+
+  /// Counts the call's clinical resources that no section describes.
+  private static func omitted(among parts: [StoredJSON]) -> [String] {
+    let covered: [String] = [
+      R4.Encounter.type, R4.Patient.type, R4.Location.type, R4.Communication.type, R4.AllergyIntolerance.type,
+      R4.Task.type, R4.ServiceRequest.type,
+    ]
+    let others: [StoredJSON] = parts.filter {
+      $0.lines.isEmpty && !covered.contains($0.type) && $0.json["authorizingPrescription"] == nil
+    }
+    return Dictionary(grouping: others, by: \.type).map { "\($0): \($1.count)" }.sorted()
   }
 
   private static func labelled(_ facts: [(String, String?)]) -> [String] {

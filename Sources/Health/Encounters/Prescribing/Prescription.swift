@@ -32,7 +32,7 @@ extension R4 {
     public var issued: Instant? { json["authoredOn"]?.instant }
     var toldIssue: PartialDateTime { PartialDateTime(json["authoredOn"]?.string) }
     /// The prescription that it is an item of: system, and value in its one form.
-    package var group: (system: String, value: String)? {
+    var group: (system: String, value: String)? {
       guard let group = json["groupIdentifier"], let system = group["system"]?.string,
         let value = group["value"]?.string
       else { return nil }

@@ -1,4 +1,4 @@
-import QuartetBase
+package import QuartetBase
 package import QuartetJSON
 
 extension CallReport {
@@ -46,8 +46,8 @@ extension CallReport {
     }
   }
 
-  /// How many tasks were answered before they began to wait. One of their times is wrong, so the figures omit them.
-  package var impossibleCount: Int { rows.count { ($0.work?.responseSeconds ?? 0) < 0 } }
+  /// The tasks that were answered before they began to wait. One of their times is wrong, so the figures omit them.
+  package var impossible: [ResourceID] { rows.compactMap(\.work).filter { ($0.responseSeconds ?? 0) < 0 }.map(\.id) }
 
   package var csv: [UInt8] { CSV.line(Self.columns) + rows.flatMap { CSV.line(Self.cells(of: $0)) } }
 
@@ -64,7 +64,8 @@ extension CallReport {
       ["encounter": .string("\(R4.Encounter.type)/\($0.call)"), "start": .instant($0.start)]
     }
     return [
-      "calls": .integer(callCount), "categories": .array(categories), "impossible_times": .integer(impossibleCount),
+      "calls": .integer(callCount), "categories": .array(categories),
+      "impossible_times": .array(impossible.map { .string("\(R4.Task.type)/\($0)") }),
       "without_practice": .array(calls),
     ]
   }

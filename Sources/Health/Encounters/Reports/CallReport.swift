@@ -102,22 +102,33 @@ extension StoreContext {
     func stored(_ type: String) async throws(EncounterError) -> [StoredVersion] {
       try await current(names.filter { $0.type == type }.map { (type, $0.id) })
     }
-    let messages: [ResourceID?: [R4.Communication]] = Dictionary(
-      grouping: try await stored(R4.Communication.type).compactMap { R4.Communication(json: $0.json) }.filter(
-        \.isReport),
-      by: \.encounter)
+    let reports: [ResourceID?: [Report]] = try await reports(among: stored(R4.Communication.type))
     let work: [ResourceID?: [CallReport.Work]] = try await work(from: stored(R4.Task.type))
     let starts: [ResourceID: Instant] = Dictionary(calls.map { ($0.encounter, $0.start) }) { first, _ in first }
     return try await current(calls.map { (R4.Encounter.type, $0.encounter) }).flatMap { stored -> [CallReport.Row] in
       guard let call = R4.Encounter(json: stored.json), let start = starts[stored.name.id] else { return [] }
       let own: [CallReport.Work?] =
         work[stored.name.id]?.sorted { $0.waitingSince.orLatest < $1.waitingSince.orLatest } ?? [nil]
-      let message = CallReport.MessageState(messages[stored.name.id] ?? [])
+      let message = CallReport.MessageState(reports[stored.name.id] ?? [], of: call.patient)
       return own.map {
         CallReport.Row(
           call: stored.name.id, start: start, status: call.status, end: call.end, message: message, work: $0)
       }
     }
+  }
+
+  /// Returns the messages to practices by their call.
+  private func reports(among messages: [StoredVersion]) async throws(EncounterError) -> [ResourceID?: [Report]] {
+    var found: [ResourceID?: [Report]] = [:]
+    for (nation, own) in Dictionary(grouping: messages, by: { $0.name.id.home ?? .england }) {
+      let firsts = try await RecordReader(self).rows(own.map { Keys.oldBody($0.name.type, $0.name.id, 1) }, of: nation)
+      for (stored, first) in zip(own, firsts) {
+        guard let message = R4.Communication(json: stored.json), message.isReport else { continue }
+        let patient: ResourceID? = (first?.json ?? stored.json)["subject"]?.referenced(R4.Patient.type)
+        found[message.encounter, default: []].append((message.status, patient))
+      }
+    }
+    return found
   }
 
   /// Returns these tasks, and those that replaced them in other nations, by their call.
@@ -132,22 +143,29 @@ extension StoreContext {
     var found: [ResourceID?: [CallReport.Work]] = [:]
     for (stored, attendances) in zip(tasks, try await attendances(on: tasks)) where !stored.isHidden {
       guard let task = R4.Task(json: stored.json), let kind = task.kind else { continue }
+      // The time of the last `clear` may have been corrected since it ended the task.
+      let cleared: Instant? = task.status == .completed ? attendances.compactMap { $0.times[.clear] }.max() : nil
       found[task.encounter, default: []].append(
         CallReport.Work(
           id: stored.name.id, kind: kind, label: task.label ?? task.need, service: task.service,
           category: task.priorityCode, rank: task.rank, status: task.status, isHandedOver: task.successor != nil,
           waitingSince: task.clockStart, due: task.originalDeadline ?? task.deadline,
-          ended: task.status?.isOpen == true ? nil : task.changed, attendances: attendances))
+          ended: task.status?.isOpen == true ? nil : cleared ?? task.changed, attendances: attendances))
     }
     return found
   }
 }
 
+/// A message to a practice, with the patient for whom it was queued.
+private typealias Report = (status: MessageStatus?, patient: ResourceID?)
+
 extension CallReport.MessageState {
-  fileprivate init(_ reports: [R4.Communication]) {
-    if reports.contains(where: { $0.status?.isQueued == true }) {
+  /// A message does not count once the call has been linked to another patient, who has their own practice.
+  fileprivate init(_ reports: [Report], of patient: ResourceID?) {
+    let own: [Report] = reports.filter { $0.patient == patient }
+    if own.contains(where: { $0.status?.isQueued == true }) {
       self = .waiting
-    } else if reports.contains(where: { $0.status == .completed }) {
+    } else if own.contains(where: { $0.status == .completed }) {
       self = .sent
     } else {
       self = reports.isEmpty ? .notDue : .missing

@@ -1,10 +1,8 @@
 import QuartetBase
 import QuartetJSON
 
-/// What a sender's new versions of visits and Locations mean for the calls' tasks and messages.
-///
-/// Each change goes through the code of the operation that makes the same change. A field that an operation has set
-/// keeps its value (see ``OperationField``), so a difference from the stored version is always the sender's own.
+/// What a sender's new versions of visits and Locations mean for the calls' tasks and messages. Each change goes through
+/// the code of the operation that makes the same change.
 struct MirroredCalls: Sendable {
   /// The calls with open tasks at each Location whose address changes.
   private var callsAtPlace: [ResourceID: [ResourceID]] = [:]
@@ -50,7 +48,7 @@ struct MirroredCalls: Sendable {
         for call in callsAtPlace[staged.id] ?? []
         where try view.load(R4.Encounter.self, call)?.resource.visitLocation?.referenced(R4.Location.type) == staged.id
         {
-          try move(call, from: old, to: new, lastSent: before.head, &view)
+          try view.moveVisit(call, from: old, to: new, lastSentAt: before.head.at)
         }
       }
     }
@@ -63,153 +61,103 @@ struct MirroredCalls: Sendable {
     if let start = new.start, let former = old.start, start < former {
       try view.moveWaits(of: tasks[id] ?? [], from: former, to: start)
     }
-    guard new.status?.isTerminal != true else {
-      func reported(_ call: R4.Encounter) -> [JSONValue?] {
-        [call.json["period"], .text(call.clinician), .string(call.json.complaint)]
-      }
-      let wasReported: Bool = old.outcome != nil || old.correctionReason != nil
-      if wasReported, reported(old) != reported(new), try view.hasReport(id) { _ = try view.correctReport(of: call) }
-      return
-    }
+    guard new.status?.isTerminal != true else { return try correctReport(of: call, after: old, &view) }
+    guard
+      new.visitLocation != old.visitLocation || new.sentComplaint != old.sentComplaint
+        || new.sentPriority != old.sentPriority
+    else { return }
+    let last: (head: ResourceHead, visit: R4.Encounter)? = try view.lastSentVersion(of: id)
     if old.visitLocation != new.visitLocation, let place = try view.visitPlace(of: new) {
       let former: R4.Location? = try view.visitPlace(of: old, asStored: true)
-      try move(id, from: former, to: place, lastSent: view.lastSentHead(of: id), &view)
+      try view.moveVisit(id, from: former, to: place, lastSentAt: last?.head.at, requests: requests[id] ?? [])
     }
-    if old.json.complaint != new.json.complaint {
-      let scene: SceneSafety? = try view.require(R4.Encounter.self, id).resource.scene
-      try view.spread(CallChange(isAmendment: true, scene: scene), in: id)
+    let previous: R4.Encounter = last?.visit ?? old
+    var notes: [String] = []
+    if new.sentComplaint != previous.sentComplaint, new.sentComplaint != new.json.complaint, !new.sentComplaint.isEmpty
+    {
+      notes.append("The supplier's system now has the complaint: \(new.sentComplaint)")
     }
-    if let priority = new.triage, priority.rank < (old.triage?.rank).orLeastUrgent {
-      _ = try view.raiseTasks(
-        of: id, to: priority, rank: view.rank(of: priority, for: new),
-        kinds: view.request.isMinimal ? [.dispatch] : [.dispatch, .callback])
+    if let priority = new.sentPriority, priority != previous.sentPriority,
+      try !raise(call, to: priority, from: previous.sentPriority, &view)
+    {
+      notes.append("The supplier's system now has the priority \(priority.conceptText ?? "that is not named")")
     }
+    guard !notes.isEmpty || old.json.complaint != new.json.complaint else { return }
+    var noted: Loaded<R4.Encounter> = try view.require(R4.Encounter.self, id)
+    for note in notes where noted.resource.notes.count < AmendEncounter.notesMax {
+      noted.resource.addNote(
+        note.shortened(to: AmendEncounter.textBytesMax), by: view.request.agent.noteAuthor, at: view.at)
+    }
+    try view.update(noted, noted.resource)
+    try view.spread(CallChange(isAmendment: true, scene: noted.resource.scene), in: id)
   }
 
-  /// Moves a call that has an address of its own. Any other call is shown at its visit's location anyway.
-  /// - Parameter lastSent: the sender's previous version, if it is known.
-  private func move(
-    _ id: ResourceID, from former: R4.Location?, to place: R4.Location, lastSent: ResourceHead?,
-    _ view: inout DecisionView
-  ) throws(DecisionStop) {
-    let call: Loaded<R4.Encounter> = try view.require(R4.Encounter.self, id)
-    guard !place.isEmpty, place.text != former?.text,
-      let knownID = try view.place(of: call, requests: requests[id] ?? []),
-      let known = try view.loadUnlessDamaged(R4.Location.self, knownID)?.resource, known.text != place.text
+  /// Raises the call's tasks to a priority that its sender has raised. That also holds after a triage in Quartet, because
+  /// the sender may know that the patient has got worse.
+  /// - Returns: false if staff may not otherwise see the new priority.
+  private func raise(
+    _ call: Loaded<R4.Encounter>, to stated: JSONValue, from former: JSONValue?, _ view: inout DecisionView
+  ) throws(DecisionStop) -> Bool {
+    func known(_ concept: JSONValue?) -> Priority? {
+      let bare: String? = concept?.elements("coding").first { $0["system"] == nil }?["code"]?.string
+      return concept?.statedPriority ?? bare.flatMap { Priority(view.home, $0) }
+    }
+    let open: [R4.Task?] = try view.openTasks(of: call.id).map(\.task)
+    let isShown: Bool = call.resource.json["priority"] == stated
+    guard let priority = known(stated) else {
+      if !open.isEmpty { view.warnOnce(.notRaised("the visit's priority has no code that Quartet knows")) }
+      return open.isEmpty && isShown
+    }
+    guard priority.rank < (known(former)?.rank).orLeastUrgent else { return true }
+    let downgraded: Instant? = open.compactMap { $0?.isDowngraded == true ? $0?.changed : nil }.max()
+    if let sent = call.resource.json.lastUpdated,
+      downgraded.orEarliest.seconds(since: sent) > DecisionView.clockSlackSeconds
+    {
+      view.warnOnce(.notRaised("the task was downgraded after this version was made"))
+      return false
+    }
+    _ = try view.raiseTasks(
+      of: call.id, to: priority, rank: view.rank(of: priority, for: call.resource),
+      kinds: view.request.isMinimal ? [.dispatch] : [.dispatch, .callback])
+    return isShown
+  }
+
+  private func correctReport(of call: Loaded<R4.Encounter>, after old: R4.Encounter, _ view: inout DecisionView)
+    throws(DecisionStop)
+  {
+    func reported(_ call: R4.Encounter) -> [JSONValue?] {
+      [call.json["period"], .text(call.clinician), .string(call.json.complaint)]
+    }
+    guard old.outcome != nil || old.correctionReason != nil, reported(old) != reported(call.resource),
+      try view.hasReport(call.id), try view.correctReport(of: call) != nil
     else { return }
-    let isAmended: Bool = try view.isFromAmendment(knownID)
-    if isAmended, try (view.stored(R4.Location.type, knownID)?.head.at).orLatest >= (lastSent?.at).orEarliest {
-      let text: String =
-        "the tasks keep their address, because it was amended after your previous version. "
-        + "If the patient is at the address you gave, amend the call"
-      return view.warnOnce(EncounterWarning(.addressKept, text, about: [call.reference]))
-    }
-    let copy: R4.Location = view.following(place, from: former, besides: known, of: call)
-    var changed: R4.Encounter = call.resource
-    let made: VersionedID = try view.createInMinute(copy, role: "location \(id)")
-    changed.move(to: made.id, isSamePlace: false)
-    try view.update(call, changed)
-    try view.spread(CallChange(place: (made.id, copy), isAmendment: true, scene: changed.scene), in: id)
-  }
-}
-
-extension R4.Encounter {
-  /// The reference to where the visit takes place now, by FHIR's own field.
-  package var visitLocation: JSONValue? {
-    json.elements("location").last { $0["status"] == nil || $0["status"] == "active" }?["location"]
-  }
-
-  /// The visit's location if the encounter itself holds it, as a contained resource or as text.
-  package var inlineVisitPlace: R4.Location? {
-    let reference: String? = visitLocation?["reference"]?.string
-    let contained: JSONValue? = json.elements("contained").first { "#\($0["id"]?.string ?? "")" == reference }
-    return contained.flatMap { R4.Location(json: $0) } ?? visitLocation?["display"]?.string.map { R4.Location($0) }
+    var corrected: R4.Encounter = call.resource
+    corrected.json.setExtension(
+      R4.Encounter.correctionURL, "valueString", "the supplier's system has corrected the call")
+    try view.update(call, corrected)
   }
 }
 
 extension DecisionView {
-  private static let versionsMax: UInt64 = 48
-  /// Holds the address that the call had before a visit's location replaced it. The address's text shows it.
-  private static let earlierAddressURL: String = Vocabulary.extensionBase + "earlier-address"
-
-  /// - Parameter asStored: whether to ignore a new version of the Location in this transaction.
-  mutating func visitPlace(of call: R4.Encounter, asStored: Bool = false) throws(DecisionStop) -> R4.Location? {
-    guard let id = call.visitLocation?.referenced(R4.Location.type) else { return call.inlineVisitPlace }
-    if !asStored, let sent = staged.first(where: { $0.type == R4.Location.type && $0.id == id }) {
-      return R4.Location(json: sent.body)
-    }
-    guard case .row(let bytes?) = try elsewhere(id.home ?? home, Keys.body(R4.Location.type, id), mustAnswer: true)
-    else { return call.inlineVisitPlace }
-    return (try? JSONValue(parsing: bytes)).flatMap { R4.Location(json: $0) }
-  }
-
-  /// Returns the call's own copy of its visit's new location.
-  ///
-  /// If the call was not at the visit's former location, that field may mean something else, such as the call centre.
-  /// The copy then shows the known address too.
-  mutating func following(
-    _ place: R4.Location, from former: R4.Location?, besides known: R4.Location, of call: Loaded<R4.Encounter>
-  ) -> R4.Location {
-    var copy: R4.Location = place
-    for member in ["id", "meta", "managingOrganization", "endpoint"] { copy.json.setMember(member, to: nil) }
-    let wasThere: Bool = known.isEmpty || known.isRepeated(by: place) || former.map { $0.isRepeated(by: known) } == true
-    guard let earlier = wasThere ? known.json.extension(Self.earlierAddressURL)?["valueString"] : .text(known.text)
-    else { return copy }
-    copy.json.setExtension(Self.earlierAddressURL, "valueString", earlier)
-    let text: String =
-      "the visit has a new location, but its tasks were not at the old one, so they show both addresses: "
-      + "amend the call with the right one"
-    warnOnce(EncounterWarning(.addressChanged, text, about: [call.reference]))
-    return copy
-  }
-
-  /// Returns the visit's location if its sender has corrected that since the call got the address `knownID`. A
-  /// correction reaches a call at once only while it has an open task.
-  mutating func correctedVisitPlace(of call: Loaded<R4.Encounter>, since knownID: ResourceID) throws(DecisionStop)
-    -> R4.Location?
-  {
-    guard let id = call.resource.visitLocation?.referenced(R4.Location.type), id.isAtHome(in: home),
-      let visit = try loadUnlessDamaged(R4.Location.self, id), visit.version > 1, !visit.resource.isEmpty,
-      let known = try loadUnlessDamaged(R4.Location.self, knownID)?.resource, !visit.resource.isRepeated(by: known),
-      try (stored(R4.Location.type, id)?.head.at).orEarliest > (stored(R4.Location.type, knownID)?.head.at).orLatest,
-      let bytes = try row(Keys.oldBody(R4.Location.type, id, visit.version - 1)),
-      let former = (try? JSONValue(parsing: bytes)).flatMap({ R4.Location(json: $0) }),
-      former.text != visit.resource.text
-    else { return nil }
-    return following(visit.resource, from: former, besides: known, of: call)
-  }
+  private static let sentVersionsMax: UInt64 = 48
 
   /// Returns the latest stored version of a visit that its sender wrote, or nil if that is too far back.
-  fileprivate mutating func lastSentHead(of call: ResourceID) throws(DecisionStop) -> ResourceHead? {
-    var head: ResourceHead? = try stored(R4.Encounter.type, call)?.head
-    for _ in 0..<Self.versionsMax {
-      guard let version = head, let bytes = try row(Keys.request(version.request)) else { break }
-      if RequestRecord(bytes, request: version.request, home: home)?.operation == StoreResources.name { return version }
+  fileprivate mutating func lastSentVersion(of call: ResourceID) throws(DecisionStop)
+    -> (head: ResourceHead, visit: R4.Encounter)?
+  {
+    guard let current = try stored(R4.Encounter.type, call) else { return nil }
+    var head: ResourceHead? = current.head
+    for _ in 0..<Self.sentVersionsMax {
+      guard let version = head, let record = try row(Keys.request(version.request)) else { break }
+      if RequestRecord(record, request: version.request, home: home)?.operation == StoreResources.name {
+        let isCurrent: Bool = version.version == current.head.version
+        let bytes: [UInt8]? =
+          isCurrent ? current.bytes : try row(Keys.oldBody(R4.Encounter.type, call, version.version))
+        return bytes.flatMap { try? JSONValue(parsing: $0) }.flatMap { R4.Encounter(json: $0) }.map { (version, $0) }
+      }
       head = try row(Keys.oldHead(R4.Encounter.type, call, version.version - 1)).flatMap { ResourceHead($0) }
     }
     return nil
-  }
-}
-
-extension StoreContext {
-  /// Returns the calls with open tasks whose visits are at these Locations. No index leads from a Location to its visits,
-  /// so this reads all such calls of the nation.
-  fileprivate func workedCalls(at places: Set<ResourceID>, in home: Nation) async throws(EncounterError)
-    -> [ResourceID: [ResourceID]]
-  {
-    guard !places.isEmpty else { return [:] }
-    var ids: [ResourceID] = []
-    try await scan(Keys.allOpenWork, of: home) { row in
-      if let id = row.key.lastPart.flatMap({ ResourceID($0, at: home) }), id.isAtHome(in: home) { ids.append(id) }
-    }
-    var found: [ResourceID: [ResourceID]] = [:]
-    for (id, json) in try await bodies(R4.Encounter.type, ids, near: home).sorted(by: { $0.key < $1.key }) {
-      guard let call = R4.Encounter(json: json), call.status?.isTerminal == false,
-        let place = call.visitLocation?.referenced(R4.Location.type), places.contains(place)
-      else { continue }
-      found[place, default: []].append(id)
-    }
-    return found
   }
 }
 
@@ -218,6 +166,28 @@ extension CheckReader {
   func followMirroredCalls(_ performed: inout Performed<Written>, _ request: Request) async {
     _ = await passOnTasks(of: &performed, priority: nil, request)
     await updateTasks(of: &performed, priority: nil, request)
+    let places: [VersionedID] = performed.result.resources.filter { $0.type == R4.Location.type && $0.version > 1 }
+    guard !places.isEmpty else { return }
+    let home: Nation = performed.nation
+    let changed = await read(.mirroredCalls) { try await $0.addresses(changedBy: request.id, among: places, in: home) }
+    for nation in Nation.allCases where nation != home && changed.value?.isEmpty == false {
+      let calls = await read(.mirroredCalls) { try await $0.workedCalls(at: changed.value ?? [], in: nation) }
+      for (place, call) in (calls.value ?? [:]).flatMap({ place, calls in calls.map { (place, $0) } }) {
+        performed.warnings += await follow(place, with: call, request)
+      }
+    }
+  }
+
+  private func follow(_ place: ResourceID, with call: ResourceID, _ request: Request) async -> [EncounterWarning] {
+    var step: Request = request.step("follow \(call)").within(clock)
+    step.isNew = false
+    do {
+      return try await perform(FollowVisitLocation(encounter: call, location: place), as: step).warnings
+    } catch {
+      let text: String =
+        "a call in another nation is at this Location, and may not have its new address: amend the call"
+      return [EncounterWarning(.notUpdated, text, about: ["\(R4.Encounter.type)/\(call)"])]
+    }
   }
 }
 

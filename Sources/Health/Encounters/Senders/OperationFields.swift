@@ -42,6 +42,25 @@ enum OperationField: String, CaseIterable {
   }
 }
 
+extension R4.Encounter {
+  fileprivate static let sentPriorityURL: String = Vocabulary.extensionBase + "sent-priority"
+  fileprivate static let sentComplaintURL: String = Vocabulary.extensionBase + "sent-complaint"
+
+  /// In a version that a sender wrote, its own priority and complaint, even if the visit has kept an operation's.
+  var sentPriority: JSONValue? { json.extension(Self.sentPriorityURL)?["valueCodeableConcept"] ?? json["priority"] }
+  var sentComplaint: String { json.extension(Self.sentComplaintURL)?["valueString"]?.string ?? json.complaint }
+
+  /// Keeps the sender's values, so that its next version shows whether it has changed them.
+  fileprivate mutating func remember(_ sent: R4.Encounter) {
+    if let priority = sent.json["priority"], priority != json["priority"] {
+      json.setExtension(Self.sentPriorityURL, "valueCodeableConcept", priority)
+    }
+    if let complaint = sent.json.complaint.unlessBlank, complaint != json.complaint {
+      json.setExtension(Self.sentComplaintURL, "valueString", .string(complaint))
+    }
+  }
+}
+
 extension JSONValue {
   /// The fields that this version of a visit has kept for operations.
   var operationFields: [OperationField] {
@@ -53,7 +72,8 @@ extension JSONValue {
   var withoutOperationFields: JSONValue {
     guard !operationFields.isEmpty else { return self }
     var json: JSONValue = self
-    json.setExtensions(elements("extension").filter { $0["url"]?.string != OperationField.url })
+    let marks: [String?] = [OperationField.url, R4.Encounter.sentPriorityURL, R4.Encounter.sentComplaintURL]
+    json.setExtensions(elements("extension").filter { !marks.contains($0["url"]?.string) })
     return json
   }
 
@@ -97,6 +117,7 @@ extension DecisionView {
       visit.json.elements("extension").filter { !$0.isQuartetExtension }
       + before.body.withoutOperationFields.elements("extension").filter(\.isQuartetExtension) + marks
     visit.json.setExtensions(extensions)
+    visit.remember(sent)
     if visit.repeatCaller == .yes { visit.raiseToCallback() }
     // The history of statuses follows the period, so a copy that the sender has read back is not a request to set it.
     var stated: JSONValue = entry.json

@@ -16,15 +16,19 @@ extension CallDetailsBuilder {
     return .array(types.filter { call.pass?.writes($0, in: nation ?? .england) != false }.map { .string($0) })
   }
 
-  /// The call's open prescription items and bookings, which the page offers to cancel.
+  /// What the page offers to cancel or withdraw: the call's open orders, and its allergies, supplies and dispenses.
   static func orders(in overview: CallOverview) -> JSONValue {
-    .array(
-      overview.parts.filter(\.isOpenOrder).map { order in
-        .object(present: [
-          "reference": .string(order.reference), "text": .text(order.lines.first),
-          "number": .text(R4.MedicationRequest(json: order.json)?.group?.value),
-        ])
-      })
+    let entries: [JSONValue] = overview.parts.filter { !$0.json.isEnteredInError }.compactMap { part in
+      let text: String? =
+        switch part.type {
+        case R4.AllergyIntolerance.type: "Allergy: \(part.json.allergyText)"
+        case R4.MedicationDispense.type:
+          part.lines.first ?? "Dispensed: \(part.json.medicine?.conceptText ?? "a medicine")"
+        default: part.isOpenOrder ? part.lines.first : nil
+        }
+      return text.map { ["reference": .string(part.reference), "text": .string($0)] }
+    }
+    return .array(entries)
   }
 
   /// Returns the address and the telephone numbers of the visit's own `location`, or nil if it has none.

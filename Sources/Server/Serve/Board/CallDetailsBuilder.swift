@@ -138,6 +138,7 @@ struct CallDetailsBuilder: Sendable {
       "needs": .array(open.compactMap { .text($0.need) }), "repeat_caller": .text(encounter.repeatCaller?.rawValue),
       "triage": .text(triage.joined(separator: ", ").unlessBlank), "status": .text(encounter.status?.rawValue),
       "start": encounter.start.map { .integer($0.milliseconds) },
+      "has_care": .bool(overview.hasCare),
       "has_tasks": .bool(overview.parts.contains { R4.Task(json: $0.json)?.kind != nil }),
       "told": .array(Set(told).sorted().map { .string($0) }),
     ])

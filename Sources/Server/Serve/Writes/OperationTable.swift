@@ -286,10 +286,12 @@ extension FHIROperation {
       try UpdateUnitStatus($0.given.unit, on: $0.id, $0.given.choice("status"))
     },
     FHIROperation(
-      on: "Task", "Withdraws a unit's status that was entered by mistake.", [unit, .choice("status", UnitStatus.self)],
+      on: "Task", "Withdraws a unit's status that was entered by mistake. The status `sent` withdraws all its times.",
+      [unit, OperationParameter("status", "code", "sent, mobile, on-scene, conveying or at-hospital")],
       example: ["status": "mobile"]
     ) {
-      try WithdrawUnitStatus($0.given.unit, on: $0.id, $0.given.choice("status"))
+      let isSending: Bool = try $0.given.text("status") == Attendance.name(of: nil)
+      return try WithdrawUnitStatus($0.given.unit, on: $0.id, isSending ? nil : $0.given.choice("status") as UnitStatus)
     },
     FHIROperation(
       on: "Task", "Makes a task more urgent.", [priority, reason],

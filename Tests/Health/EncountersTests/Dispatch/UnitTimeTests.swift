@@ -105,6 +105,21 @@ struct UnitTimeTests {
     #expect(try await ward.store.check().faults.filter { !$0.isNote }.isEmpty)
   }
 
+  @Test("A past job takes further units, also after it has ended, and loses a wrong one")
+  func severalUnits() async throws {
+    try await ward.dispatch(unit("A1"), to: ward.openIncident().task)
+    let job = try await ward.openIncident(on: start.hours(-5)).task
+    try await paper(AllocateUnit(unit("A1"), to: job, lease: nil), at: start.hours(-4))
+    try await paper(AllocateUnit(unit("A2"), to: job, as: .support, lease: nil), at: start.hours(-4))
+    try await paper(UpdateUnitStatus(unit("A2"), on: job, .onScene), at: start.hours(-3))
+    try await paper(UpdateUnitStatus(unit("A2"), on: job, .clear), at: start.hours(-2))
+    try await paper(AllocateUnit(unit("A3"), to: job, as: .support, lease: nil), at: start.hours(-3))
+    try await ward.run(WithdrawUnitStatus(unit("A1"), on: job, nil))
+    let work = try #require(try await report().rows.first?.work)
+    #expect(work.attendances.map(\.callsign) == ["A2", "A3"])
+    #expect(work.status == .completed && work.responseSeconds == 7_200)
+  }
+
   @Test("A withdrawn arrival no longer counts, also on a task that has ended")
   func withdrawnArrival() async throws {
     let task = try await ward.openIncident().task
@@ -135,5 +150,6 @@ struct UnitTimeTests {
       try await ward.store.dispatchQueue(of: Ward.ambulance).map(\.task)
         == (minutes < 0 ? [task, other] : [other, task]))
     #expect(try await ward.task(task).deadline == due.minutes(minutes))
+    #expect(try await ward.store.check().faults.filter { !$0.isNote }.isEmpty)
   }
 }

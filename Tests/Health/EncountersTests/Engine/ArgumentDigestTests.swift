@@ -114,7 +114,8 @@ import Testing
       RecordDispense.Supply(resource(), by: "FA001", encounter: one, patient: other),
       MutualAid(one, to: provider, reason: "why"), UpdateTask(task: one, priority: urgency),
       FinishPatientCopy(nation: .wales, key: [1], calls: [one], patient: ["resourceType": "Patient"]),
-      WithdrawUnitStatus(unit("A1"), on: one, .onScene), AmendEncounter.Correction(one, reason: "why", sendTo: ["A1"]),
+      FollowVisitLocation(encounter: one, location: other), WithdrawUnitStatus(unit("A1"), on: one, .onScene),
+      AmendEncounter.Correction(one, reason: "why", sendTo: ["A1"]),
     ]
   }()
 

@@ -66,8 +66,8 @@ extension EncounterDesk {
       ])
     }
     console.write(table.text)
-    if report.impossibleCount > 0 {
-      console.warn("tasks answered before they began to wait, and left out of the times: \(report.impossibleCount)")
+    for task in report.impossible {
+      console.warn("Task/\(task) was answered before it began to wait, so the figures omit it: correct its times")
     }
     guard !report.untold.isEmpty else { return }
     console.write(

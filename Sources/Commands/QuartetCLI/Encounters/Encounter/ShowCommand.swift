@@ -54,7 +54,11 @@ extension EncounterDesk {
       let own = await alerts(of: parts.value, timeout)
       let recorded = own + elsewhere.alerts.filter { !own.contains($0) }
       let alerts = recorded + found.resource.statedAlerts.filter { !recorded.contains($0) }
-      if invocation.isJSON { printJSON(found, parts, alerts, withheld) } else { printPage(found, parts.value, alerts) }
+      if invocation.isJSON {
+        printJSON(found, parts, alerts, withheld)
+      } else {
+        await printPage(found, parts.value, alerts, timeout)
+      }
       if !invocation.isJSON { show(found.resource.archiveWarnings) }
       if parts.silent.isEmpty { for warning in elsewhere.warnings where warning.code == .unchecked { show([warning]) } }
       if !withheld.isEmpty {
@@ -128,10 +132,16 @@ extension EncounterDesk {
 
   /// Prints the encounter's summary as text. The complaint, telephone and notes need `--details`, and only
   /// `--json` prints the resources themselves.
-  private func printPage(_ found: Found<R4.Encounter>, _ parts: [StoredJSON], _ alerts: [PatientAlert]) {
+  private func printPage(
+    _ found: Found<R4.Encounter>, _ parts: [StoredJSON], _ alerts: [PatientAlert], _ timeout: Interval
+  ) async {
     let encounter = found.resource
     let place = encounter.latestPlace(among: parts.map(\.json))
-    let address = parts.filter { $0.id == place }.compactMap { R4.Location(json: $0.json)?.text }.first
+    var address = parts.filter { $0.id == place }.compactMap { R4.Location(json: $0.json)?.text }.first
+    if place == nil, encounter.visitLocation != nil {
+      address =
+        await store.within(timeout).addresses(of: [found.id: encounter], in: found.nation)[found.id] ?? Self.unknown
+    }
     let hidesAddress = alerts.contains(.restricted) && !invocation.has("--details")
     var rows: [(String, String?)] = [
       (

@@ -40,7 +40,7 @@ function drawStatus() {
   byID("banner").hidden = !stale && !trouble;
   setText(byID("banner-text"), stale ? `⚠ NOT LIVE. ${cause}${view?.tasks ? " New calls may be missing. Print the lists, and go on with paper." : ""}` : trouble);
   setText(byID("banner-age"), stale && view?.tasks ? `Age of the lists: ${view.age_is_least ? "at least " : ""}${span(performance.now() - state.listsAt)}` : "");
-  setText(byID("link"), stale ? "✕ Not live" : view ? "● Live" : "Not connected");
+  setText(byID("link"), stale ? "✕ Not live" : view ? "● Live" : !service() && isSignedIn() ? "No service chosen" : "Not connected");
   setText(byID("server"), connectionText());
   setText(byID("clock"), view ? timeOfDay(clusterNow()) : "");
 }

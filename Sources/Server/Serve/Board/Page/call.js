@@ -26,6 +26,7 @@ const isHeld = (call) => isMine(call?.task);
 const hasUnit = (call) => call?.units.length > 0;
 const isRead = (call, details) => call && details?.call;
 const isOpen = (_, details) => details?.call?.is_open;
+const isOpenOrEnded = (_, details) => details?.call && !details.kept;
 const canAmend = (call, details) => isRead(call, details) || isOpen(call, details);
 const canBackUp = (call, details) => hasUnit(call) && isRead(call, details);
 const canChangeCategory = (call, details) => call || (details?.task?.rank > 0 && !ENDS[details.task.status]);
@@ -65,8 +66,8 @@ const ACTIONS = {
     [["Stand down", isOurs, askToStandDown], END],
   ],
   call: [
-    [["Ambulance", isOpen, askForAmbulance]],
-    [["Callback", isOpen, askForCallback]],
+    [["Ambulance", isOpenOrEnded, askForAmbulance]],
+    [["Callback", isOpenOrEnded, askForCallback]],
     [["Amend", isOpen, askToAmend]],
     [["Patient", isOpen, askForPatient]],
     [],

@@ -1,9 +1,9 @@
 // A clinician's dialogs for allergies, supplies and paper prescriptions. They record, and give no clinical advice.
-import { report, text } from "./actions.js";
+import { report, text, warningsOf } from "./actions.js";
 import { askToBook } from "./booking.js";
 import { act } from "./claims.js";
 import { readDetails } from "./details.js";
-import { choice, input, option, optional, question, reasonField } from "./dialogs.js";
+import { input, option, optional, question, reasonField } from "./dialogs.js";
 import { button, element } from "./elements.js";
 import { link, odsCode, odsField, paragraphs, performOnce, reporting, sideBySide } from "./forms.js";
 import { opened } from "./panel.js";
@@ -17,6 +17,13 @@ import { isStale, reference, service } from "./state.js";
  */
 
 const ITEM_SUFFIXES = ["", "2", "3", "4"];
+/** @type {Record<string, { operation: string, noun: string, values?: Json }>} */
+const CANCELLATIONS = {
+  AllergyIntolerance: { operation: "endAllergy", noun: "allergy", values: { status: { valueCode: "entered-in-error" } } },
+  Appointment: { operation: "cancelAppointment", noun: "booking" },
+  MedicationDispense: { operation: "voidDispense", noun: "supply" },
+  MedicationRequest: { operation: "cancelItem", noun: "prescription item" },
+};
 let prescriber = "";
 
 /** @param {Json} details */
@@ -62,15 +69,27 @@ function medicineFields(suffix, required) {
 }
 
 /**
+ * Queues a correction for the practices of a closed call, because their letter may be out of date now.
+ * @param {Json} call
+ * @returns {Promise<Json[]>} The warnings.
+ */
+async function correctLetter({ id, status, told }) {
+  if (status !== "finished" || told.length === 0) return [];
+  const values = { sendTo: told.map(text), reason: text("a medicine, allergy or booking has changed") };
+  return warningsOf(await performOnce(`Encounter/${id}/$correctEncounter`, values), `tell ${told.join(", ")} of this change yourself, because no correction was queued`);
+}
+
+/**
  * Sends an operation about the call, and keeps the user's claim on its task.
  * @param {string} task
+ * @param {Json} call
  * @param {string} path
  * @param {Json} values
  * @param {{ what: string, done: string }} texts
  */
-function record(task, path, values, texts) {
+function record(task, call, path, values, texts) {
   const [on, operation] = path.split("/$");
-  return act(task, operation, values, /** @type {any} */ ({ ...texts, on, keepsClaim: true, send: performOnce }));
+  return act(task, operation, values, /** @type {any} */ ({ ...texts, on, keepsClaim: true, send: performOnce, next: () => correctLetter(call) }));
 }
 
 /**
@@ -87,7 +106,7 @@ function askForAllergy(task, details) {
         resourceType: "AllergyIntolerance", code: { text: substance.trim() }, ...(isHigh && { criticality: "high" }),
         ...(reaction.trim() && { reaction: [{ manifestation: [{ text: reaction.trim() }] }] }),
       };
-      return record(task, `Patient/${patient}/$recordAllergy`, { allergy: { resource }, encounter: link(`Encounter/${id}`) },
+      return record(task, details.call, `Patient/${patient}/$recordAllergy`, { allergy: { resource }, encounter: link(`Encounter/${id}`) },
         { what: `record the allergy for ${reference(task)}`, done: `The allergy is recorded for ${reference(task)}.` });
     },
   });
@@ -109,7 +128,7 @@ function askForSupply(task, details) {
         quantity: quantity(answers.quantity), dosageInstruction: [{ text: answers.dosage.trim() }],
       };
       const values = { supply: { resource }, pharmacy: text(odsCode(answers.supplier)), encounter: link(`Encounter/${id}`), patient: link(`Patient/${patient}`) };
-      return record(task, "MedicationDispense/$recordSupply", values, { what, done: `The supply is recorded for ${reference(task)}.` });
+      return record(task, details.call, "MedicationDispense/$recordSupply", values, { what, done: `The supply is recorded for ${reference(task)}.` });
     }),
   });
 }
@@ -155,11 +174,11 @@ function askToPrescribe(task, details) {
       seen.control.checked = false;
       return report({ refusal: "the allergies or alerts have changed: read them again" }, what, "");
     }
-    return record(task, `Encounter/${id}/$issuePrescription`, values, { what, done: `Prescription ${answers.number.trim()} is recorded for ${reference(task)}.` });
+    return record(task, details.call, `Encounter/${id}/$issuePrescription`, values, { what, done: `Prescription ${answers.number.trim()} is recorded for ${reference(task)}.` });
   };
   question({
     task, mayBeUnlisted: true, isAskedAgain: true, title: "Record a paper prescription", confirm: "Record it",
-    effect: `${patientText(details)} The pharmacy still needs the signed form.`,
+    effect: `${patientText(details)} The pharmacy still needs the signed form. Check each entry, because a serial number can be recorded only once.`,
     fields: [
       safety, seen, ...death, sideBySide(input("number", "Serial number of the form", { maxLength: 64 }), input("prescriber", "Prescriber", { value: prescriber })),
       ...medicineFields("", true), more, odsField("pharmacy", "Pharmacy's ODS code, if known", "", false),
@@ -170,22 +189,17 @@ function askToPrescribe(task, details) {
 
 /**
  * @param {string} task
- * @param {Json[]} orders
+ * @param {Json} details
+ * @param {Json[]} entries
  */
-function askToCancel(task, orders) {
-  // A prescription is cancelled whole, because the form is one piece of paper.
-  const choices = orders.filter((order, place) => !order.number || orders.findIndex(({ number }) => number === order.number) === place).map((first) => {
-    const texts = orders.filter((order) => order === first || (first.number && order.number === first.number)).map((order) => order.text);
-    return [first.reference, `${first.number ? `${first.number}: ` : ""}${texts.join("; ")}`];
-  });
-  const field = choice("order", "What to cancel", choices);
-  if (choices.length === 1) field.control.value = choices[0][0];
+function askToCancel(task, details, entries) {
   question({
-    task, mayBeUnlisted: true, isAskedAgain: true, isEnding: true, title: "Cancel a prescription or booking", confirm: "Cancel it",
-    effect: "Tell the patient. A paper form must be taken back or destroyed.", fields: [field, reasonField()],
-    run: (/** @type {Answers} */ { order, reason }) => {
-      const [operation, noun] = order.startsWith("Appointment/") ? ["cancelAppointment", "booking"] : ["cancelPrescription", "prescription"];
-      return record(task, `${order}/$${operation}`, { reason: text(reason) }, { what: `cancel the ${noun} for ${reference(task)}`, done: `The ${noun} for ${reference(task)} is cancelled.` });
+    task, mayBeUnlisted: true, isAskedAgain: true, isEnding: true, title: "Cancel or withdraw one entry", confirm: "Cancel it",
+    effect: "Tell the patient. A cancelled item must be struck off its paper form. Withdraw an allergy or a supply only if it was entered by mistake.",
+    fields: [...entries.map((entry) => option("radio", "entry", entry.text, { value: entry.reference, required: true })), reasonField()],
+    run: (/** @type {Answers} */ { entry, reason }) => {
+      const { operation, noun, values } = CANCELLATIONS[entry.split("/")[0]];
+      return record(task, details.call, `${entry}/$${operation}`, { ...values, reason: text(reason) }, { what: `cancel the ${noun} for ${reference(task)}`, done: `The ${noun} for ${reference(task)} is cancelled.` });
     },
   });
 }
@@ -213,7 +227,7 @@ export function deskLines({ call, task, patient, may_write: types = [], orders =
     call.is_open && mayPrescribe && panelButton("Prescribe", askToPrescribe),
     types.includes("MedicationDispense") && panelButton("Supply", askForSupply),
     call.is_open && mayBook && panelButton("Book", askToBook),
-    cancellable(orders).length > 0 && panelButton("Cancel one", (name, details) => askToCancel(name, cancellable(details.orders))),
+    cancellable(orders).length > 0 && panelButton("Cancel one", (name, details) => askToCancel(name, details, cancellable(details.orders))),
   ].filter(Boolean);
   return buttons.length > 0 ? [element("p", { className: "buttons" }, ...buttons)] : [];
 }

@@ -2,7 +2,7 @@
 import { perform, text } from "./actions.js";
 import { act } from "./claims.js";
 import { panelButton } from "./clinician.js";
-import { choice, question } from "./dialogs.js";
+import { choice, input, question } from "./dialogs.js";
 import { element } from "./elements.js";
 import { odsCode, odsField, performOnce } from "./forms.js";
 import { reference } from "./state.js";
@@ -20,6 +20,12 @@ const OUTCOMES = {
 };
 /** @type {Record<string, string>} The step that a call in this status needs before it can be closed. */
 const STEPS = { planned: "attend", arrived: "attend", onleave: "comeBack" };
+
+/**
+ * @param {string} code
+ * @param {string} remark
+ */
+const coded = (code, remark) => ({ valueCoding: { system: "https://quartet.example/CodeSystem/call-outcome", code, display: [OUTCOMES[code], remark.trim()].filter(Boolean).join(": ") } });
 
 /**
  * @param {string} chosen The outcome to begin with.
@@ -43,9 +49,8 @@ export async function closeCall({ call, patient }, { outcome, remark = "", pract
   const path = `Encounter/${call.id}`;
   // If this fails, so does the closing, which then gives the reason.
   if (STEPS[call.status]) await perform(`${path}/$moveEncounter`, { step: { valueCode: STEPS[call.status] } }, undefined);
-  const valueCoding = { system: "https://quartet.example/CodeSystem/call-outcome", code: outcome, display: [OUTCOMES[outcome], remark.trim()].filter(Boolean).join(": ") };
   const message = practice.trim() ? { sendTo: text(odsCode(practice)) } : { suppressed: text("the board knows no practice") };
-  const closed = await performOnce(`${path}/$closeEncounter`, { outcome: { valueCoding }, ...message });
+  const closed = await performOnce(`${path}/$closeEncounter`, { outcome: coded(outcome, remark), ...message });
   if (!practice.trim()) closed.warnings?.push({ code: "untold", level: "information", text: "the call was closed without a practice: use Tell the practice when it is known" });
   return closed;
 }
@@ -65,12 +70,26 @@ function askToTell(task, { call, patient }) {
 }
 
 /**
+ * @param {string} task
+ * @param {Json} details
+ */
+function askToCorrectOutcome(task, { call }) {
+  question({
+    task, mayBeUnlisted: true, isAskedAgain: true, title: "Correct the outcome", confirm: "Correct it", fields: [outcomeField(""), input("remark", "What was done")],
+    run: (/** @type {Answers} */ { result, remark }) => act(task, "correctEncounter", { outcome: coded(result, remark), reason: text("the outcome was corrected") }, /** @type {any} */ ({
+      on: `Encounter/${call.id}`, send: performOnce, what: `correct the outcome of ${reference(task)}`, done: `The outcome of ${reference(task)} is corrected.`,
+    })),
+  });
+}
+
+/**
  * @param {Json} details
  * @returns {HTMLElement[]} Who is told of a closed call.
  */
 export function practiceLines({ call, may_write: types = [] }) {
   if (call?.status !== "finished") return [];
   const isTold = call.told.length > 0;
-  const action = types.includes("Encounter") ? panelButton(isTold ? "Change the practice" : "Tell the practice", askToTell) : "";
-  return [element("p", { className: isTold ? "" : "doubt" }, isTold ? `Its message is for ${call.told.join(", ")}. ` : "⚠ No message to a practice is recorded here. ", action)];
+  const line = element("p", { className: isTold ? "" : "doubt" }, isTold ? `Its message is for ${call.told.join(", ")}.` : "⚠ No message to a practice is recorded here.");
+  const buttons = [panelButton(isTold ? "Change the practice" : "Tell the practice", askToTell), panelButton("Correct the outcome", askToCorrectOutcome)];
+  return types.includes("Encounter") ? [line, element("p", { className: "buttons" }, ...buttons)] : [line];
 }

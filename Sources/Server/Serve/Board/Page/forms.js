@@ -70,7 +70,7 @@ export async function read(path, options) {
   for (let attempt = 0; attempt < READ_ATTEMPTS; attempt += 1) {
     const server = currentServer();
     const answer = await ask(path, { headers, signal: /** @type {any} */ (AbortSignal).timeout(waitMs) }).catch(() => undefined);
-    if (answer && !answer.ok) throw new Mistake("", await reason(answer));
+    if (answer && !answer.ok) throw new Mistake("", (await reason(answer)).replace(" in 'X-Break-Glass'", ""));
     const json = await answer?.json().catch(() => undefined);
     if (json) return json;
     await leave(server);

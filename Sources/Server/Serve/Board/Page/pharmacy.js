@@ -28,13 +28,11 @@ function itemText({ medicationCodeableConcept: concept, medicationReference: med
 }
 
 /**
- * @param {Json} item
+ * @param {Json[]} parts The parameters of the safety summary.
  * @param {Reading} reading
  * @returns {Promise<HTMLElement[]>} The patient, their allergies and alerts, and their recent medicines.
  */
-async function safetyLines(item, reading) {
-  /** @type {Json[]} */
-  const parts = (await read(`fhir/R4/MedicationRequest/${item.id}/$safetySummary`, reading)).parameter;
+async function safetyLines(parts, reading) {
   /** @param {string} wanted */
   const values = (wanted) => parts.filter(({ name }) => name === wanted).map((part) => part.valueCode ?? part.valueCoding?.display ?? part.valueReference.display ?? part.valueReference.reference);
   const [record] = values("patient");
@@ -53,22 +51,38 @@ async function safetyLines(item, reading) {
 
 /**
  * Records the ticked items one by one. One that succeeds is locked, so that a repeat after a failure leaves it out.
- * @param {[Json, HTMLInputElement][]} boxes
+ * @param {[Json, any][]} boxes Each open item with the label of its checkbox.
  * @param {Answers} answers
  */
 async function dispense(boxes, answers) {
-  const ticked = boxes.filter(([, box]) => box.checked && !box.disabled);
+  const ticked = boxes.filter(([, { control }]) => control.checked && !control.disabled);
   if (ticked.length === 0) throw new Mistake("", "tick the items that you have handed over");
   pharmacy = odsCode(answers.pharmacy);
   const warnings = [];
+  /** @type {string[]} */
+  const recorded = [];
   tell("… The dispense is being recorded.", "waiting");
-  for (const [item, box] of ticked) {
-    const outcome = await performOnce(`MedicationRequest/${item.id}/$recordDispense`, { pharmacy: text(pharmacy), isWhole: { valueBoolean: !answers.isPart } });
-    if (!outcome.results) return report(outcome, `record the dispense of ${itemText(item)}`, "");
-    box.disabled = true;
+  for (const [item, label] of ticked) {
+    const part = answers[`part ${item.id}`].trim();
+    const amount = part && { quantity: { valueQuantity: { value: Number(part), unit: item.dispenseRequest?.quantity?.unit } } };
+    const outcome = await performOnce(`MedicationRequest/${item.id}/$recordDispense`, { pharmacy: text(pharmacy), isWhole: { valueBoolean: !part }, ...amount });
+    if (!outcome.results) return report(outcome, `record the dispense of ${itemText(item)}${recorded.length > 0 ? `. BUT THESE ARE RECORDED AS HANDED OVER: ${recorded.join("; ")}` : ""}`, "");
+    label.control.disabled = true;
+    label.append(" (recorded as handed over)");
+    recorded.push(itemText(item));
     warnings.push(...outcome.warnings);
   }
   return report({ results: [], warnings }, "", `The dispense of ${ticked.length} item${ticked.length === 1 ? "" : "s"} is recorded.`);
+}
+
+/**
+ * @param {Json} item
+ * @param {Json[]} parts The parameters of the safety summary, whose line for the item says how much was supplied.
+ */
+function partSupplied(item, parts) {
+  if (!item.extension?.some((/** @type {Json} */ { url }) => url.endsWith("/last-dispensed"))) return [];
+  const line = parts.find(({ name, valueReference }) => name === "medicine" && valueReference.reference === `MedicationRequest/${item.id}`)?.valueReference.display;
+  return paragraphs([`⚠ A part has been handed over already. ${line?.match(/\[[^[]*\]$/)?.[0] ?? ""}`], "bad");
 }
 
 /**
@@ -78,15 +92,20 @@ async function dispense(boxes, answers) {
  */
 async function offerItems(items, doubts, reading) {
   const [first] = items;
+  /** @type {Json[]} */
+  const parts = (await read(`fhir/R4/MedicationRequest/${first.id}/$safetySummary`, reading)).parameter;
   const open = items.filter(({ status }) => status === "active");
   const ended = items.filter((item) => !open.includes(item)).map((item) => `⚠ Do not dispense: ${itemText(item)}. It is ${item.status === "completed" ? "dispensed already" : item.status}.`);
-  const boxes = open.map((item) => option("checkbox", item.id, itemText(item), { checked: open.length === 1 }));
+  const boxes = open.map((item) => option("checkbox", item.id, itemText(item), { checked: open.length === 1 && partSupplied(item, parts).length === 0 }));
+  const fields = open.flatMap((item, place) => [
+    ...partSupplied(item, parts), boxes[place], input(`part ${item.id}`, "If some is still owed: the quantity handed over now", { required: false, pattern: "\\s*\\d+(\\.\\d+)?\\s*", inputMode: "decimal" }),
+  ]);
   const issue = [first.authoredOn?.includes("T") && `Issued ${dateAndTime(Date.parse(first.authoredOn))}`, first.requester?.display].filter(Boolean).join(" by ");
-  const form = open.length > 0 ? [...boxes, option("checkbox", "isPart", "Only a part was handed over, and the rest is owed"), odsField("pharmacy", "Your pharmacy's ODS code", pharmacy)] : [];
+  const form = open.length > 0 ? [...fields, odsField("pharmacy", "Your pharmacy's ODS code", pharmacy)] : [];
   return askNext({
     title: `Prescription ${first.groupIdentifier?.value ?? ""}`, effect: [issue && `${issue}.`, ...doubts].join(" "), isAskedAgain: true, isWithoutLists: true,
-    fields: [...(await safetyLines(first, reading)), ...paragraphs(ended, "bad"), ...form], confirm: open.length > 0 ? "Record the dispense" : "Close",
-    run: (/** @type {Answers} */ answers) => open.length === 0 || reporting("record the dispense", () => dispense(open.map((item, place) => [item, boxes[place].control]), answers)),
+    fields: [...(await safetyLines(parts, reading)), ...paragraphs(ended, "bad"), ...form], confirm: open.length > 0 ? "Record the dispense" : "Close",
+    run: (/** @type {Answers} */ answers) => open.length === 0 || reporting("record the dispense", () => dispense(open.map((item, place) => [item, boxes[place]]), answers)),
   });
 }
 

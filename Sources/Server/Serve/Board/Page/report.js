@@ -55,7 +55,7 @@ async function show({ time, day, endTime, endDay }) {
   const name = service();
   tell("… The report is being read.", "waiting");
   const report = await read(`board/report?${new URLSearchParams({ service: name, since, before })}`, { waitMs: WAIT_MS });
-  const impossible = report.impossible_times > 0 ? [`Tasks answered before they began to wait, and left out of the times: ${report.impossible_times}`] : [];
+  const impossible = report.impossible_times.map((/** @type {string} */ task) => `${reference(task.split("/")[1])} was answered before it began to wait, so the figures omit it`);
   return askNext({
     title: `Calls of ${name}: ${report.calls}`, effect: `From ${dateAndTime(Date.parse(since))} to ${dateAndTime(Date.parse(before))}.`, confirm: "Download as CSV",
     fields: [...paragraphs([...report.gaps, ...impossible].map((gap) => `⚠ ${gap}.`), "bad"), figures(report.categories), ...untoldLines(report.without_practice)],

@@ -65,7 +65,7 @@ function askForTime(task, details) {
 function askToWithdraw(task, details) {
   question({
     task, mayBeUnlisted: true, isAskedAgain: true, isEnding: true, title: "Withdraw a false status", confirm: "Withdraw it",
-    effect: "The task's history keeps the entry and its withdrawal.", fields: [unitFields(details, STATUSES.slice(1, -1))],
+    effect: "Withdrawing sent removes a wrong callsign with all its times. The task's history keeps every entry.", fields: [unitFields(details, STATUSES.slice(0, -1))],
     run: (/** @type {Answers} */ { callsign: typed, status }) => {
       const { callsign, name } = unitName(task, details, typed);
       return act(task, "withdrawUnitStatus", { unit: text(name), status: { valueCode: status } }, /** @type {any} */ ({
