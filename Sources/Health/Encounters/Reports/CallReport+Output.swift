@@ -1,4 +1,4 @@
-package import QuartetBase
+import QuartetBase
 package import QuartetJSON
 
 extension CallReport {
