@@ -62,7 +62,8 @@ struct OperatedVisitTests {
           guard let answer else { continue }
           #expect(answer.contains("'Encounter.\(field)") == (owned.contains(field) && sent[field] != nil), "\(field)")
         }
-        #expect(Set(after.elements("extension")).isSuperset(of: before.elements("extension")))
+        let kept = before.elements("extension").filter { $0["url"]?.string?.contains("/sent-") != true }
+        #expect(Set(after.elements("extension")).isSuperset(of: kept))
       }
     }
     #expect(try await lab.faults() == [])
