@@ -138,7 +138,7 @@ class Desk(DeskTest):
         pharmacy.get_by_label("If some is still owed").fill("4")
         self.fill(pharmacy, None, "✓ The dispense of 1 item", pharmacy="FH542")
         self.fill(pharmacy, "Pharmacy", "Prescription F123", number="F123")
-        expect(pharmacy.locator("#question")).to_contain_text("A part has been handed over already")
+        expect(pharmacy.locator("#question")).to_contain_text("Handed over already: 4 tablets")
         self.picture(pharmacy, "part")
         pharmacy.get_by_label("Testmycin").press("Space")
         self.fill(pharmacy, None, "✓ The dispense of 1 item")

@@ -75,14 +75,20 @@ async function dispense(boxes, answers) {
   return report({ results: [], warnings }, "", `The dispense of ${ticked.length} item${ticked.length === 1 ? "" : "s"} is recorded.`);
 }
 
+/** @param {Json} item */
+const isPartSupplied = (item) => item.extension?.some((/** @type {Json} */ { url }) => url.endsWith("/last-dispensed"));
+
 /**
  * @param {Json} item
- * @param {Json[]} parts The parameters of the safety summary, whose line for the item says how much was supplied.
+ * @param {Reading} reading
+ * @returns {Promise<HTMLElement[]>} A line that says how much of the item has been handed over, if any.
  */
-function partSupplied(item, parts) {
-  if (!item.extension?.some((/** @type {Json} */ { url }) => url.endsWith("/last-dispensed"))) return [];
-  const line = parts.find(({ name, valueReference }) => name === "medicine" && valueReference.reference === `MedicationRequest/${item.id}`)?.valueReference.display;
-  return paragraphs([`⚠ A part has been handed over already. ${line?.match(/\[[^[]*\]$/)?.[0] ?? ""}`], "bad");
+async function suppliedLines(item, reading) {
+  if (!isPartSupplied(item)) return [];
+  const { found } = entriesOf(await read(`fhir/R4/MedicationDispense?context=${item.encounter?.reference}&_partial=true`, reading).catch(() => ({})));
+  const own = found.filter(({ status, authorizingPrescription }) => status === "completed" && authorizingPrescription?.[0].reference === `MedicationRequest/${item.id}`);
+  const amounts = own.map(({ quantity, whenHandedOver }) => `${quantity ? `${quantity.value} ${quantity.unit ?? ""}`.trim() : "an unknown quantity"} on ${dateAndTime(Date.parse(whenHandedOver))}`);
+  return paragraphs([`⚠ Handed over already: ${amounts.join("; ") || "a part of the item below"}`], "bad");
 }
 
 /**
@@ -96,9 +102,10 @@ async function offerItems(items, doubts, reading) {
   const parts = (await read(`fhir/R4/MedicationRequest/${first.id}/$safetySummary`, reading)).parameter;
   const open = items.filter(({ status }) => status === "active");
   const ended = items.filter((item) => !open.includes(item)).map((item) => `⚠ Do not dispense: ${itemText(item)}. It is ${item.status === "completed" ? "dispensed already" : item.status}.`);
-  const boxes = open.map((item) => option("checkbox", item.id, itemText(item), { checked: open.length === 1 && partSupplied(item, parts).length === 0 }));
+  const boxes = open.map((item) => option("checkbox", item.id, itemText(item), { checked: open.length === 1 && !isPartSupplied(item) }));
+  const supplied = await Promise.all(open.map((item) => suppliedLines(item, reading)));
   const fields = open.flatMap((item, place) => [
-    ...partSupplied(item, parts), boxes[place], input(`part ${item.id}`, "If some is still owed: the quantity handed over now", { required: false, pattern: "\\s*\\d+(\\.\\d+)?\\s*", inputMode: "decimal" }),
+    ...supplied[place], boxes[place], input(`part ${item.id}`, "If some is still owed: the quantity handed over now", { required: false, pattern: "\\s*\\d+(\\.\\d+)?\\s*", inputMode: "decimal" }),
   ]);
   const issue = [first.authoredOn?.includes("T") && `Issued ${dateAndTime(Date.parse(first.authoredOn))}`, first.requester?.display].filter(Boolean).join(" by ");
   const form = open.length > 0 ? [...fields, odsField("pharmacy", "Your pharmacy's ODS code", pharmacy)] : [];
