@@ -19,6 +19,8 @@ package struct Attendance: Hashable, Sendable {
 
   package static func name(of step: UnitStatus?) -> String { step?.rawValue ?? "sent" }
 
+  fileprivate static func order(of step: UnitStatus?) -> Int { step?.order ?? -1 }
+
   var hasReachedPatient: Bool { times.keys.contains { $0?.hasReachedPatient == true } }
 
   func isOf(_ callsign: String, service: String?) -> Bool {
@@ -37,7 +39,8 @@ extension [Attendance] {
       defer { previous = task }
       // An imported export has no history, and states its times instead.
       let stated: [Attendance] = task.statedAttendances
-      guard stated == previous?.statedAttendances ?? [] else {
+      let statedBefore: [Attendance] = previous?.statedAttendances ?? []
+      guard stated == statedBefore else {
         self = stated
         continue
       }
@@ -73,7 +76,7 @@ extension [Attendance] {
       if old == nil, known != nil, unit.status == .clear { continue }
       if old == nil { append(Attendance(callsign: unit.callsign, service: task.service)) }
       guard let place = old == nil ? count - 1 : known else { continue }
-      if old == nil || (unit.status?.order ?? -1) > (old?.status?.order ?? -1) {
+      if old == nil || Attendance.order(of: unit.status) > Attendance.order(of: old?.status) {
         self[place].times[unit.status] = task.statusTime(of: unit.callsign) ?? changed
       }
       if previous?.status?.isOpen == true, task.status?.isOpen == false, self[place].times[.clear] == nil {

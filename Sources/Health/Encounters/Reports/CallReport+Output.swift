@@ -47,7 +47,9 @@ extension CallReport {
   }
 
   /// The tasks that were answered before they began to wait. One of their times is wrong, so the figures omit them.
-  package var impossible: [ResourceID] { rows.compactMap(\.work).filter { ($0.responseSeconds ?? 0) < 0 }.map(\.id) }
+  package var impossible: [ResourceID] {
+    rows.compactMap(\.work).filter { $0.responseSeconds?.signum() == -1 }.map(\.id)
+  }
 
   package var csv: [UInt8] { CSV.line(Self.columns) + rows.flatMap { CSV.line(Self.cells(of: $0)) } }
 
