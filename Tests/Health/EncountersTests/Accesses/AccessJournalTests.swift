@@ -27,6 +27,18 @@ struct AccessJournalTests {
     return AccessLog(ward.store.context, journal: journal, waitingMax: waitingMax)
   }
 
+  /// Starts a server's log, and returns a stream that ends once its journal has unlocked its files. A finished write's
+  /// task can still hold the log for a moment after the test has released it.
+  private func startWatched() -> (log: AccessLog<MemoryKeyspace>?, end: AsyncStream<Never>) {
+    final class Lifetime: Sendable {
+      let end = AsyncStream<Never>.makeStream()
+      deinit { end.continuation.finish() }
+    }
+    let lifetime = Lifetime()
+    let journal = AccessJournal(in: directory.path, keys: .development, boot: "first") { _ in extendLifetime(lifetime) }
+    return (AccessLog(ward.store.context, journal: journal), lifetime.end.stream)
+  }
+
   private func read(_ purpose: String) -> Access {
     Access(to: .patient(patient, near: .england), by: Ward.agent, shown: "a page", purpose: purpose)
   }
@@ -46,12 +58,14 @@ struct AccessJournalTests {
   @Test("Each entry is logged once, whenever the server is killed or the cluster is away", arguments: 1...4)
   func kills(seed: UInt64) async throws {
     var random = SplitMix64(seed: seed)
-    var (log, wanted): (AccessLog<MemoryKeyspace>?, [String]) = (start(), [])
+    var (log, end) = startWatched()
+    var wanted: [String] = []
     for step in 0..<60 {
       switch Int.random(in: 0..<6, using: &random) {
       case 0:
         log = nil
-        log = start()
+        for await _ in end {}
+        (log, end) = startWatched()
       case 1:
         try await log?.flush(timeout: .hangLimit)
       default:
