@@ -37,6 +37,7 @@ struct RouteExpectations {
   var names: Set<String> = []
 
   private static let base = "/fhir/R4/"
+  private static let reportStart = Instant.now.adding(seconds: -3_600)
   /// The operations whose responses contain only ids and warnings.
   private static let operations = """
     takeCall openEncounter amendEncounter recordTriage setDisposition moveEncounter transferCare closeEncounter
@@ -79,7 +80,7 @@ struct RouteExpectations {
     case .boardReport:
       [
         .empty(
-          "/board/report?service=england/RX6&since=\(Instant.now.adding(seconds: -3_600))&before=2099-01-01T00:00:00Z",
+          "/board/report?service=england/RX6&since=\(Self.reportStart)&before=2099-01-01T00:00:00Z",
           isPublic: false)
       ]
     case .boardSession: [RouteProbe(path: "/board/session", method: "POST", ofOrdinary: [], ofRestricted: [])]
