@@ -19,7 +19,7 @@ extension StoreContext {
 
   /// Runs an operation's own decision, for a caller that reports it to the client's hook.
   ///
-  /// The attribute keeps the optimiser from copying the engine for each operation, which lengthens the build by minutes.
+  /// The attribute keeps the optimiser from copying the engine for each operation, which adds megabytes of code.
   @_semantics("optimize.sil.specialize.generic.never")
   func performUnreported<Work: EncounterOperation>(
     _ operation: Work, as request: Request
