@@ -50,6 +50,8 @@ package struct CallReport: Sendable {
     case notDue = ""
   }
 
+  fileprivate static let callsAtOnce: Int = 200
+
   package let service: Service
   /// Ordered by the start of the call.
   package fileprivate(set) var rows: [Row] = []
@@ -80,12 +82,14 @@ extension StoreContext {
     var report = CallReport(service: service)
     var cursor: String?
     repeat {
-      let page: EncounterFound.Page = try await changedEncounters(query, after: cursor, limit: 200)
+      let page: EncounterFound.Page = try await changedEncounters(query, after: cursor, limit: .max)
       let calls: [EncounterFound] = page.encounters.filter {
         (start..<end.orLatest).contains($0.start) && $0.status != .enteredInError
       }
-      report.rows += try await without(silent).failingOnUnreportedCorruption { (store) async throws(EncounterError) in
-        try await store.reportRows(of: calls)
+      for first in stride(from: 0, to: calls.count, by: CallReport.callsAtOnce) {
+        report.rows += try await without(silent).failingOnUnreportedCorruption { (store) async throws(EncounterError) in
+          try await store.reportRows(of: Array(calls[first...].prefix(CallReport.callsAtOnce)))
+        }
       }
       report.warnings += page.warnings.filter { !report.warnings.contains($0) }
       cursor = page.next

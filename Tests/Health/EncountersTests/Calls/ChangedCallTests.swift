@@ -214,6 +214,34 @@ final class ChangedCallTests {
     #expect(try await pages(Ward.service111, since: first).map(\.encounters.count) == [0, 1])
   }
 
+  @Test("A page reads only a part of a long import, and the report reads each call a few times")
+  func importedCalls() async throws {
+    let (start, total) = (now, 1_100)
+    func visit(_ id: String) -> JSONValue {
+      [
+        "resourceType": "Encounter", "id": .string(id), "status": "finished", "serviceProvider": .organisation("X26"),
+        "period": ["start": .string("\(start)")],
+      ]
+    }
+    for first in stride(from: 0, to: total, by: 50) {
+      try await ward.run(StoreResources(at: .england, (first..<first + 50).map { visit("c\($0)") }))
+    }
+    let count: Atomic<Int> = Atomic(0)
+    ward.keyspace(.england).intercept { call in
+      guard case .read(.rows(let keys, _)) = call else { return .normal }
+      count.add(keys.count { $0.bytes.starts(with: "r/Encounter/".utf8) }, ordering: .relaxed)
+      return .normal
+    }
+    let store: StoreContext = ward.store.context.allowingEachRead(TestArchive.patience)
+    #expect(try await store.changedEncounters(at: Ward.service111, since: start, limit: 1).encounters.count == 1)
+    let ofPage: Int = count.exchange(0, ordering: .relaxed)
+    let rows: [CallReport.Row] = try await store.report(of: Ward.service111, since: start, before: nil).rows
+    let ofReport: Int = count.load(ordering: .relaxed)
+    #expect(rows.count == total && Set(rows.map(\.call)).count == total)
+    #expect(ofPage < total)
+    #expect(ofReport <= 3 * total)
+  }
+
   @Test("The list warns of compaction and the archive, has recalled calls, and lacks erased ones")
   func retention() async throws {
     let archive: TestArchive = try TestArchive(ward)

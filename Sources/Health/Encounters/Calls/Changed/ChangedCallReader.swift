@@ -31,6 +31,8 @@ struct ChangedCallReader {
   /// A higher version number is treated as corrupt, so that one row cannot cause unbounded reads.
   private static var versionsMax: UInt64 { 10_000 }
   private static var versionsAtOnce: Int { 64 }
+  /// Ends a batch early, because each page decodes its batches whole, and one request of an import writes many calls.
+  private static var writesMax: Int { 1_000 }
 
   private let query: ChangedCallQuery
   private var reader: RecordReader
@@ -44,26 +46,27 @@ struct ChangedCallReader {
     reader = RecordReader(store.allowingEachRead(timeout))
   }
 
-  /// Returns the service's calls that these requests changed and no request in `rest` did, by their last change.
-  mutating func lastChanges(by records: [RowAddress], unlessChangedIn rest: ChangedCallCursor)
-    async throws(EncounterError) -> [ChangedCall]
+  /// Returns the service's calls whose last change in the period lies in the batch's first requests, in that order, and
+  /// the cursor behind those requests.
+  mutating func lastChanges(in batch: RequestLog.Batch, at cursor: ChangedCallCursor)
+    async throws(EncounterError) -> (calls: [ChangedCall], rest: ChangedCallCursor)
   {
     // Empty the cache, so that memory holds one batch at a time.
     reader = RecordReader(reader.store)
-    let changed: [RowAddress: ChangedCall] = try await calls(changedBy: rows(records))
+    let all: [Write] = writes(of: try await rows(batch.records))
+    let through: Revision = all.count > Self.writesMax ? all[Self.writesMax - 1].revision : batch.through
+    let rest: ChangedCallCursor = cursor.advanced(through: through)
+    let changed: [RowAddress: ChangedCall] = try await calls(changedBy: all.filter { $0.revision <= through })
     try await classify(changed.values.map(\.call).filter { isOwn[$0.row] == nil })
     let own: [ChangedCall] = changed.values.filter { isOwn[$0.call.row] == true }
-    let laterRecords: [RowAddress: KeyValue] = try await requests(about: own.map(\.call), in: rest)
-    let later: [RowAddress: ChangedCall] = try await calls(changedBy: laterRecords)
-    return own.filter { later[$0.call.row] == nil }.sorted { ($0.revision, $0.order) < ($1.revision, $1.order) }
+    let later: [RowAddress: ChangedCall] = try await calls(changedBy: writes(about: own.map(\.call), in: rest))
+    let last: [ChangedCall] = own.filter { later[$0.call.row] == nil }
+    return (last.sorted { ($0.revision, $0.order) < ($1.revision, $1.order) }, rest)
   }
 
   // MARK: From requests to calls
 
-  private mutating func calls(changedBy records: [RowAddress: KeyValue]) async throws(EncounterError)
-    -> [RowAddress: ChangedCall]
-  {
-    let writes: [Write] = records.flatMap { self.writes(of: $1, in: $0.nation) }.sorted { $0.revision < $1.revision }
+  private mutating func calls(changedBy writes: [Write]) async throws(EncounterError) -> [RowAddress: ChangedCall] {
     let names: [ResourceName] = writes.map { ResourceName(type: $0.resource.type, id: $0.resource.id) }
     var references: [RowAddress: [ResourceID]] = [:]
     for resource in try await load(names) { references[resource.row] = try await calls(showing: resource) }
@@ -81,6 +84,10 @@ struct ChangedCallReader {
       }
     }
     return changed
+  }
+
+  private func writes(of records: [RowAddress: KeyValue]) -> [Write] {
+    records.flatMap { writes(of: $1, in: $0.nation) }.sorted { $0.revision < $1.revision }
   }
 
   private func writes(of row: KeyValue, in nation: Nation) -> [Write] {
@@ -165,23 +172,28 @@ struct ChangedCallReader {
 
   // MARK: From calls to requests
 
-  /// Returns records in `rest` that may have changed the calls. Each call that changed there has at least one.
-  private mutating func requests(about calls: [StoredJSON], in rest: ChangedCallCursor) async throws(EncounterError)
-    -> [RowAddress: KeyValue]
+  /// Returns writes in `rest` that may have changed the calls. Each call that changed there has at least one.
+  private mutating func writes(about calls: [StoredJSON], in rest: ChangedCallCursor) async throws(EncounterError)
+    -> [Write]
   {
     var records: [RowAddress] = []
+    var contents: Set<Key> = []
     let context: [Nation: [KeyRange]] =
       rest.spans.isEmpty || query.types != nil ? [:] : try await reader.contextRanges(of: calls)
     for span in rest.spans {
       var heads: [KeyValue] = try await currentHeads(ofContentsOf: calls, context[span.nation] ?? [], in: span.nation)
       heads.removeAll { $0.modRevision <= span.after }
+      contents.formUnion(heads.map(\.key))
       // A resource that was written after the period may have an earlier version within it.
       let newer: [KeyValue] = heads.filter { $0.modRevision > span.through }
       heads += try await rows(newer.flatMap { history(of: $0, in: span.nation, Keys.oldHead) }).values
       let requests: [Identifier] = heads.compactMap { ResourceHead($0.value?.bytes ?? [])?.request }
       records += requests.map { RowAddress(span.nation, Keys.request($0)) }
     }
-    return try await rows(records).filter { rest.span(of: $0.nation)?.contains($1.createRevision) == true }
+    let later: [RowAddress: KeyValue] = try await rows(records).filter {
+      rest.span(of: $0.nation)?.contains($1.createRevision) == true
+    }
+    return writes(of: later).filter { contents.contains(Keys.head($0.resource.type, $0.resource.id)) }
   }
 
   private mutating func currentHeads(ofContentsOf calls: [StoredJSON], _ context: [KeyRange], in nation: Nation)

@@ -123,8 +123,8 @@ private struct ChangedCallPager {
     let log: RequestLog = RequestLog(store: store, nation: span.nation, timeout: timeout)
     let batch: RequestLog.Batch = try await log.firstBatch(of: span, in: cursor.cluster)
     if span.after < batch.compacted { isCompacted = true }
-    let rest: ChangedCallCursor = cursor.advanced(through: batch.through)
-    for change in try await reader.lastChanges(by: batch.records, unlessChangedIn: rest) where cursor.precedes(change) {
+    let (changes, rest) = try await reader.lastChanges(in: batch, at: cursor)
+    for change in changes where cursor.precedes(change) {
       guard calls.count < limit else { return cursor.advanced(to: change) }
       if R4.Encounter(json: change.call.json)?.archiveFile != nil {
         // A stub is not listed, because the caller might replace its own full record with it.
