@@ -187,6 +187,8 @@ class Desk(DeskTest):
             return paper_time(start + datetime.timedelta(minutes=minutes))
 
         self.fill(page, "Correct the call's time", "began at", reason="mistyped", **after(60))
+        expect(row(page, "Times")).to_contain_text(after(60)["time"])
+        expect(page.get_by_role("button", name="Correct the call's time")).to_be_focused()
         for status, minutes in [("sent", 65), ("on", 70), ("conveying", 80), ("clear", 99)]:
             self.fill(page, "Enter a time", f"✓ A1 was {status}", callsign="a1", status=status, **after(minutes))
         self.fill(page, "Withdraw a status", "✓ A1 was not conveying", status="conveying")

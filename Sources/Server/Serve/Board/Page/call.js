@@ -214,7 +214,11 @@ function drawFacts() {
   for (const row of [...list.children]) if (!rows.some(([name]) => name === row.key)) row.remove();
   rows.forEach(([name, lines], place) => {
     if (list.children[place]?.key !== name) list.insertBefore(element("div", { key: name }, element("dt", {}, name), element("dd")), list.children[place] ?? null);
-    setChildren(list.children[place].lastChild, lines);
+    const cell = list.children[place].lastChild;
+    const focused = [...cell.querySelectorAll("button")].find((one) => one === document.activeElement)?.textContent;
+    setChildren(cell, lines);
+    // A button keeps the focus when the text beside it changes, or the next keystroke would be lost.
+    [...cell.querySelectorAll("button")].find(({ textContent }) => textContent === focused)?.focus({ preventScroll: true });
   });
 }
 
