@@ -38,7 +38,7 @@ struct QuartetCluster {
     try LocalFiles.makeDirectory(directory)
     Children.all.beforeEnd(["rm", "-rf", "--", directory])
     BuildCheck.inspect(try program("quartet"))
-    var words = ["dev", "--data", directory, "--encounters", "0"] + (usesTLS ? ["--tls"] : [])
+    var words = ["dev", "--data", directory, "--encounters", "0"] + (usesTLS ? ["--tls", "--json"] : [])
     if writesBackups { words += ["--backup", "\(directory)/backups"] }
     if count == 3 {
       let topology = "\(directory)/three.topology"
@@ -72,7 +72,8 @@ struct QuartetCluster {
     let command: [String] = try clockBehind == .zero ? [program("quartet")] : ["env", clock, program("quartet-drill")]
     let (dev, _) = try Children.all.start(command + arguments, log: "\(directory)/dev.log", inOwnSession: inOwnSession)
     do {
-      var cluster = try await reading("\(directory)/cluster.json", nodes: count, dev: dev, directory)
+      var cluster = try await reading(
+        "\(directory)/cluster.json", nodes: count, dev: dev, awaitsSummary: arguments.contains("--json"), directory)
       cluster.dev = dev
       cluster.devArguments = arguments
       return cluster
@@ -88,12 +89,15 @@ struct QuartetCluster {
       + places.map { "\n[[node]]\nname = \"\($0.0)\"\nnation = \"\($0.1)\"\nsupplier = \"\($0.2)\"\n" }.joined()
   }
 
+  /// - Parameter awaitsSummary: whether to wait for the JSON that ends the set-up. With TLS, `quartet dev` writes grants
+  ///   after its ports have opened, and the benchmark's own grants would conflict with them.
   private static func reading(
-    _ path: String, nodes count: Int, dev: Int32, _ directory: String
+    _ path: String, nodes count: Int, dev: Int32, awaitsSummary: Bool, _ directory: String
   ) async throws -> QuartetCluster {
     let deadline = Clock.now() + .seconds(60)
     while Clock.now() < deadline {
-      if let cluster = try? QuartetCluster(ownFile: path), cluster.nodes.count == count,
+      if !awaitsSummary || System.text("\(directory)/dev.log")?.contains(#""cluster_file""#) == true,
+        let cluster = try? QuartetCluster(ownFile: path), cluster.nodes.count == count,
         cluster.nodes.allSatisfy({ $0.pid > 0 && ($0.serve == nil || $0.servePID != nil) }),
         (cluster.addresses + cluster.nodes.compactMap(\.serve)).allSatisfy({ TCPProbe.dial([$0], within: .seconds(1), loopbackOnly: true).0 })
       {
