@@ -91,9 +91,12 @@ public struct AccessRules: Hashable, Sendable {
   }
 
   /// Whether the caller may list everybody's tokens and certificates. It must be able to read all of `system`.
-  package func maySeeCredentials(_ caller: Caller) -> Bool {
-    let everything = Act.read(.range(RangeQuery(range: .all)))
-    return caller.principal.kind != .node && refusal(of: everything, in: Self.system, by: caller) == nil
+  package func maySeeCredentials(_ caller: Caller) -> Bool { rolesReadAll(of: Self.system, for: caller) }
+
+  /// Whether the caller's roles let it read every key. A node needs no role, and so has none that does.
+  package func rolesReadAll(of keyspace: String, for caller: Caller) -> Bool {
+    let need = RequiredPermission(.read, KeyRange.all)
+    return caller.principal.kind != .node && hasRole(caller) { $0.covers(need, in: keyspace) }
   }
 
   public mutating func dropTokens(ofSupplier label: String) {

@@ -97,16 +97,19 @@ struct DisclosedPatientData: Sendable {
   /// open tasks with their requests and locations, and the orders and messages on a service's list. These skip the
   /// restriction check, so that it cannot delay or withhold them.
   private func work(of call: RequestContext, in store: StoreContext) async throws -> Set<String> {
-    func isUsedForWork(_ version: StoredVersion) -> Bool {
-      call.pass?.works(on: version.name.type, in: version.name.id.home ?? .england) ?? true
+    func usedForWork(_ type: String) -> [StoredVersion] {
+      let own = shown.filter { $0.name.type == type }
+      let nations = Set(own.map { $0.name.id.home ?? .england }).filter { call.pass?.works(on: type, in: $0) ?? true }
+      return own.filter { nations.contains($0.name.id.home ?? .england) }
     }
     if let list, list.type != R4.Task.type, !Self.describesPerson(list.type) {
-      return Set(shown.filter { $0.name.type == list.type && isUsedForWork($0) }.map(\.name.reference))
+      return Set(usedForWork(list.type).map(\.name.reference))
     }
-    var tasks = shown.filter { $0.name.type == R4.Task.type && isUsedForWork($0) }
+    var tasks = usedForWork(R4.Task.type)
     if isOfPast { tasks = try await store.within(call.timeout).current(tasks.map { ($0.name.type, $0.name.id) }) }
     let open = Set(tasks.filter { R4.Task(json: $0.json)?.status?.isOpen == true }.map(\.name.reference))
     return [R4.ServiceRequest.type, R4.Location.type].reduce(open) { known, type in
+      guard shown.contains(where: { $0.name.type == type }) else { return known }
       let named = shown.filter { known.contains($0.name.reference) }.flatMap(\.json.references)
       return known.union(
         named.compactMap { ReferenceParser.reference($0, to: type, base: call.base) }.map { "\(type)/\($0)" })

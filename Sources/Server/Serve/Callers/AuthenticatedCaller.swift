@@ -37,21 +37,24 @@ struct AuthenticatedCaller: Sendable {
   /// read every key, so a caller with that permission must also be allowed to write the type. Each set of rules is
   /// judged by itself, because a node could otherwise free an auditor from break-glass by narrowing its role.
   func works(on type: String, in nation: Nation) -> Bool {
-    let key: Key = Key("r/\(type)/any")
-    let put: Transaction = Transaction(success: [.put(key: key, value: Value([]), wantsPrevious: false)])
-    return [rules, approved].compactMap(\.self).allSatisfy { rules in
-      func may(_ act: AccessRules.Act) -> Bool { failure(of: act, in: "\(nation)", under: rules) == nil }
-      let readsAll: Bool = may(.read(.range(RangeQuery(range: .all))))
-      return may(readsAll ? .write(.transaction(put)) : .read(.rows([key], revision: .zero)))
+    let (key, keyspace): (Key, String) = (Self.anyKey(of: type), nation.description)
+    func allows(_ rules: AccessRules) -> Bool {
+      let readsAll: Bool = caller.principal.kind == .node || rules.rolesReadAll(of: keyspace, for: caller)
+      let act: AccessRules.Act = readsAll ? Self.put(key) : .read(.rows([key], revision: .zero))
+      return failure(of: act, in: keyspace, under: rules) == nil
     }
+    return allows(rules) && approved.map(allows) != false
   }
 
   /// Whether the caller may write resources of this type. The board offers only the actions that it may take.
   func writes(_ type: String, in nation: Nation) -> Bool {
-    let put: Transaction = Transaction(success: [
-      .put(key: Key("r/\(type)/any"), value: Value([]), wantsPrevious: false)
-    ])
-    return refusal(of: .write(.transaction(put)), in: "\(nation)") == nil
+    refusal(of: Self.put(Self.anyKey(of: type)), in: nation.description) == nil
+  }
+
+  private static func anyKey(of type: String) -> Key { Key("r/\(type)/any") }
+
+  private static func put(_ key: Key) -> AccessRules.Act {
+    .write(.transaction(Transaction(success: [.put(key: key, value: Value([]), wantsPrevious: false)])))
   }
 
   private func failure(of act: AccessRules.Act, in keyspace: String, under rules: AccessRules) -> Failure? {
