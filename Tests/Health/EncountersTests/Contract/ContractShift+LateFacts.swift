@@ -37,6 +37,10 @@ extension ContractShift {
     let result =
       isFromPaper || call.isInError
       ? try await perform(correction, as: .callHandling) : try await accepted(correction, as: .callHandling)
+    // A task that has waited since the call began, to within a minute, moves with the call's start.
+    for job in record.jobs(of: call) where abs(job.start.seconds(since: call.start)) <= 60 {
+      job.start = correction.start ?? job.start
+    }
     call.start = correction.start ?? call.start
 
     let after = try await store.read(R4.Encounter.self, call.id, timeout: Self.patience).resource
