@@ -201,8 +201,7 @@ extension ClusterScenarios {
         let row = try #require(record)
         let compare = Compare(key: row.key, relation: .equal, target: .modRevision(row.modRevision))
         let put = Operation.put(key: row.key, value: try #require(row.value), wantsPrevious: false)
-        let rewrite = Transaction(compares: [compare], success: [put])
-        #expect(try await england.transaction(rewrite, options: .forging).value.succeeded)
+        #expect(try await england.transaction(Transaction(compares: [compare], success: [put])).value.succeeded)
       }
       try await replace(records.first { $0.modRevision.rawValue > 1 << 32 })
       let kept = records.first { $0.modRevision.rawValue < 1 << 32 }
@@ -226,8 +225,8 @@ extension ClusterScenarios {
       let error = await #expect(throws: QuartetError.self) {
         try await england.asOf(Revision(point.rawValue + 1)).get("x")
       }
-      #expect(try await england.put("app/none", "").revision.rawValue > 1 << 32 && error?.code == .compacted)
-      try await england.delete(KeyRange(only: "app/none"))
+      #expect(try await england.put("quartet/none", "").revision.rawValue > 1 << 32 && error?.code == .compacted)
+      try await england.delete(KeyRange(only: "quartet/none"))
     }
 
     /// Checks that a restored cluster can replace a node, restart, and be restored again.

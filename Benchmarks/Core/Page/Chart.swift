@@ -39,13 +39,13 @@ struct Chart {
 
   static func escaped(_ text: String) -> String {
     var escaped = ""
-    for scalar in text.unicodeScalars {
-      switch scalar {
+    for character in text {
+      switch character {
       case "&": escaped += "&amp;"
       case "<": escaped += "&lt;"
       case ">": escaped += "&gt;"
       case "\"": escaped += "&quot;"
-      default: escaped.unicodeScalars.append(scalar)
+      default: escaped.append(character)
       }
     }
     return escaped

@@ -111,8 +111,7 @@ final class CallsDriver: ClinicalWorkload {
               )
               return Operation.put(key: Key(Array(key)), value: row.value, wantsPrevious: false)
             }
-            _ = try await keyspace.transaction(
-              Transaction(success: puts), options: WriteOptions(includingReserved: true))
+            _ = try await keyspace.transaction(Transaction(success: puts))
           }
         }
       }

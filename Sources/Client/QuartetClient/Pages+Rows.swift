@@ -55,6 +55,7 @@ extension KeyValueStore {
   /// ```
   ///
   /// - Parameter options: applies to each page.
+  @_disfavoredOverload
   public func allRows(prefix: String, keysOnly: Bool = false, options: ReadOptions = .standard)
     async throws(QuartetError) -> Pages<Self>.Rows
   {
@@ -66,6 +67,7 @@ extension KeyValueStore {
   /// ```swift
   /// let january = try await keyspace.allRows(in: KeyRange(start: "shift/2027-01", end: "shift/2027-02"))
   /// ```
+  @_disfavoredOverload
   public func allRows(in range: KeyRange, keysOnly: Bool = false, options: ReadOptions = .standard)
     async throws(QuartetError) -> Pages<Self>.Rows
   {
@@ -79,6 +81,7 @@ extension RevisionView {
   /// ```swift
   /// let before = try await keyspace.asOf(revision).allRows(prefix: "rota/")
   /// ```
+  @_disfavoredOverload
   public func allRows(prefix: String, keysOnly: Bool = false, options: ReadOptions = .standard)
     async throws(QuartetError) -> Pages<Store>.Rows
   {
@@ -90,6 +93,7 @@ extension RevisionView {
   /// ```swift
   /// let before = try await keyspace.asOf(revision).allRows(in: .all)
   /// ```
+  @_disfavoredOverload
   public func allRows(in range: KeyRange, keysOnly: Bool = false, options: ReadOptions = .standard)
     async throws(QuartetError) -> Pages<Store>.Rows
   {

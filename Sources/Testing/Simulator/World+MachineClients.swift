@@ -112,8 +112,7 @@ extension World {
         connection.isDead = true
       }
       guard let way = way(over: &connection, toNode: true) else { return connections[id] = connection }
-      let departure = clients[position].machine?.departure(of: request, at: now) ?? now
-      connection.lastToNode = max(connection.lastToNode, departure + way)
+      connection.lastToNode = max(connection.lastToNode, now + way)
       connections[id] = connection
       queue.schedule(.clientRequest(connection: id, request), at: connection.lastToNode)
       breakSometimes(id)

@@ -58,9 +58,7 @@ struct TransactTests {
 
   @Test("An unknown outcome invites a retry only with a key, and that retry applies nothing")
   func lostAnswer() async throws {
-    store.intercept {
-      if case .write(.transaction(let sent)) = $0, !sent.success.isEmpty { .answerLost } else { .normal }
-    }
+    store.intercept { if case .write = $0 { .answerLost } else { .normal } }
     let key = Identifier.random()
     let plain = await failure { try await store.update("count", as: Int.self) { ($0 ?? 0) + 1 } }
     let keyed = await failure { try await store.update("count", as: Int.self, request: key) { ($0 ?? 0) + 1 } }
@@ -132,7 +130,7 @@ struct TransactTests {
   @Test("A prefix is deleted only if it is neither empty nor reserved, or is meant")
   func prefixes() async throws {
     let watch = try await store.startWatch(prefix: "rota/")
-    for key in ["q/1", "rota/1", "rota/2"] { try await store.put(key, "", options: .init(includingReserved: true)) }
+    for key in ["q/1", "rota/1", "rota/2"] { try await store.put(key, "") }
     for prefix in ["", "q", "q/", "q/1", "r"] {
       #expect(await failure { try await store.delete(prefix: prefix) }?.code == .reservedPrefix)
     }
@@ -148,10 +146,11 @@ struct TransactTests {
       ReservedPrefixes.first(writtenBy: .transaction(Transaction(success: [.get(key: "r/1")], failure: [operation])))
     }
     #expect(found(.put(key: "q/1", value: "")) == "q/" && found(.delete(.all, wantsPrevious: false)) != nil)
-    #expect(found(.put(key: "queue/1", value: "")) == nil && found(.delete(key: "app/1")) == nil)
+    #expect(
+      found(.put(key: "queue/1", value: "")) == nil && ReservedPrefixes.overlapping([KeyRange(prefix: "app/")]).isEmpty)
     let lines = Mutex(0)
     let warnings = UsageWarnings { _ in lines.withLock { $0 += 1 } }
-    for _ in 0..<2 { warnings.warn(.lockOfData, "") }
+    for _ in 0..<2 { warnings.warn(.reservedPrefix, "") }
     #expect(lines.withLock { $0 } == 1)
   }
 

@@ -87,8 +87,7 @@ private final class Trial {
         }
         request.received(answers)
       case .commit(let nation, let transaction):
-        let reply = try await region.keyspace(nation).transaction(
-          transaction, options: WriteOptions(includingReserved: true))
+        let reply = try await region.keyspace(nation).transaction(transaction)
         request.committed(reply.value, at: reply.revision)
       }
     }

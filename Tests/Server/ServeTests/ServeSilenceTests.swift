@@ -122,8 +122,7 @@ struct ServeSilenceTests {
     for nation in Nation.allCases { _ = try await nations.open(at: nation) }
     #expect(try await readiness() == "200 ready\n")
 
-    try await nations.keyspaces[.wales]?.put(
-      "meta/index-keys", "9434765919", options: WriteOptions(includingReserved: true))
+    try await nations.keyspaces[.wales]?.put("meta/index-keys", "9434765919")
     troubles.note(lackOfRoom: ["scotland": "the disks are full"])
     let text = try await readiness()
     #expect(text.hasPrefix("200 ready\noperations fail in 'scotland': the disks are full\n"))

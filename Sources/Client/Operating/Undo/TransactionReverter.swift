@@ -216,8 +216,7 @@ package struct TransactionReverter {
     let undisturbed = loaded.filter { !attempt.disturbedFamilies.contains($0.step.family) }
 
     for transaction in try RevertTransactionBuilder.transactions(for: undisturbed) {
-      let reply = try await feed.client.keyspace(keyspace).transaction(
-        transaction, options: WriteOptions(includingReserved: true))
+      let reply = try await feed.client.keyspace(keyspace).transaction(transaction)
       guard reply.value.succeeded else {
         try await postpone(batch, in: &attempt)
         return

@@ -1,5 +1,5 @@
 /// R4's Appointment.status.
-public enum AppointmentStatus: String, Hashable, Sendable, CaseIterable, Codable {
+public enum AppointmentStatus: String, Hashable, Sendable, CaseIterable, Encodable {
   case proposed, pending, booked, arrived, fulfilled, cancelled, noshow
   case enteredInError = "entered-in-error"
   case checkedIn = "checked-in"
@@ -14,19 +14,19 @@ public enum AppointmentStatus: String, Hashable, Sendable, CaseIterable, Codable
   }
 }
 
-public enum AppointmentEvent: String, Hashable, Sendable, CaseIterable, Codable {
+public enum AppointmentEvent: String, Hashable, Sendable, CaseIterable, Encodable {
   case arrive, fulfil, miss, cancel
 }
 
 /// R4's Slot.status.
-public enum SlotStatus: String, Hashable, Sendable, CaseIterable, Codable {
+public enum SlotStatus: String, Hashable, Sendable, CaseIterable, Encodable {
   case busy, free
   case busyUnavailable = "busy-unavailable"
   case busyTentative = "busy-tentative"
   case enteredInError = "entered-in-error"
 }
 
-public enum SlotEvent: String, Hashable, Sendable, CaseIterable, Codable {
+public enum SlotEvent: String, Hashable, Sendable, CaseIterable, Encodable {
   case book
   /// The slot's appointment was cancelled.
   case free

@@ -34,5 +34,3 @@ extension StoreContext {
     }.silent.map(\.nation)
   }
 }
-
-extension PartialAnswer: Encodable where Value: Encodable {}

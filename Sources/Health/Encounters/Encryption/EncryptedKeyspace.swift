@@ -277,7 +277,7 @@ private struct ResponseDecryptor {
 extension WriteOptions {
   fileprivate var writingReserved: WriteOptions {
     var options = self
-    options.includingReserved = true
+    options.mayWriteReserved = true
     return options
   }
 }

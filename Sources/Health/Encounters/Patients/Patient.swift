@@ -47,6 +47,11 @@ extension R4 {
       demographics.write(to: &json)
     }
 
+    public func encode(to encoder: any Encoder) throws {
+      var container = encoder.singleValueContainer()
+      try container.encode(NumberVerification.asWrittenByOlderClients(json).text())
+    }
+
     /// False once the record was merged into another or entered in error.
     public var isActive: Bool { json["active"]?.bool ?? true }
 
@@ -116,7 +121,7 @@ extension R4 {
 }
 
 /// Who speaks for the patient.
-public struct Caller: Hashable, Sendable, Codable {
+public struct Caller: Hashable, Sendable, Encodable {
   public var name: String?
   public var phone: String?
   /// For example `Caller on behalf of patient`.
@@ -137,7 +142,7 @@ public struct Caller: Hashable, Sendable, Codable {
 }
 
 /// The five things by which a caller is recognised who has no verified number.
-public struct Demographics: Hashable, Sendable, Codable {
+public struct Demographics: Hashable, Sendable, Encodable {
   public var given: String?
   public var family: String?
   /// `1961-04-12`

@@ -47,7 +47,7 @@ extension Replicas {
         reply(slot, client, failure, into: &effects)
       }
     }
-    groups[slot].admission.noteRoom()
+    groups[slot].mayAdmitMore = true
   }
 
   /// Tells the state thread how far it may delete compacted rows.
