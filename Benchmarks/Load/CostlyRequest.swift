@@ -43,8 +43,8 @@ enum CostlyRequest: String, CaseIterable {
 
     switch self {
     case .count: _ = try await store.range(RangeQuery(range: all, countOnly: true), options: reading)
-    case .page: _ = try await store.range(RangeQuery(range: all, reverse: true), options: reading)
-    case .pastRange: _ = try await store.range(RangeQuery(range: all, revision: past, reverse: true), options: reading)
+    case .page: _ = try await store.page(RangeQuery(range: all, reverse: true), options: reading)
+    case .pastRange: _ = try await store.page(RangeQuery(range: all, revision: past, reverse: true), options: reading)
     case .history: _ = try await store.history(Self.deepKey, limit: Limits.rangeKeysMax, options: reading)
     case .changes:
       var query = ChangeQuery(range: KeyRange(only: Key("bench/costly/absent")), after: past)

@@ -10,6 +10,8 @@ struct StolenKey {
   static let name: String = "b/service/booking"
   private static let week: Interval = Limits.keepForMax
 
+  private static let forging = WriteOptions(includingReserved: true)
+
   private let clients: [QuartetClient]
 
   /// Connects, then opens sessions and key leases until the cluster refuses more.
@@ -17,7 +19,7 @@ struct StolenKey {
     clients = try (0..<4).map { _ in
       try QuartetClient(nodes: cluster.addresses, options: QuartetClient.Options(name: "stolen", tls: tls))
     }
-    for client in clients { try await client.keyspace("england").put(Key("r/Slot/first"), [1]) }
+    for client in clients { try await client.keyspace("england").put(Key("r/Slot/first"), [1], options: Self.forging) }
     let england = clients[0].keyspace("england")
     for command in [Self.session, Self.lease] {
       try await withThrowingTaskGroup(of: Void.self) { group in
@@ -58,7 +60,7 @@ struct StolenKey {
   }
 
   private static func watch(_ key: Key, in keyspace: Keyspace) async throws {
-    for try await _ in keyspace.watch(key) {}
+    for try await _ in try await keyspace.startWatch(key) {}
   }
 
   private static func write(_ number: Int, in keyspace: Keyspace) async throws {
@@ -66,9 +68,11 @@ struct StolenKey {
     switch number % 8 {
     case 0: _ = try await keyspace.write(session, options: WriteOptions(resending: .once))
     case 1: _ = try await keyspace.write(lease, options: WriteOptions(resending: .once))
-    case 2, 3: try await keyspace.put(key, [1], options: WriteOptions(request: .random(), keepFor: week))
-    case 4: try await keyspace.put(key, [UInt8](repeating: 1, count: 256 << 10))
-    default: try await keyspace.put(key, [UInt8](repeating: 1, count: 1 << 10))
+    case 2, 3:
+      try await keyspace.put(
+        key, [1], options: WriteOptions(request: .random(), keepFor: week, includingReserved: true))
+    case 4: try await keyspace.put(key, [UInt8](repeating: 1, count: 256 << 10), options: forging)
+    default: try await keyspace.put(key, [UInt8](repeating: 1, count: 1 << 10), options: forging)
     }
   }
 

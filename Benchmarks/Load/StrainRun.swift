@@ -249,7 +249,7 @@ struct StrainRun {
     defer { calls?.close() }
     if let calls { try await cluster.waitUntilSettled(client, keyspaces: calls.keyspaceNames) }
     _ = try await calls?.fill(since: Clock.now())
-    let call = try await client.keyspace(keyspace).range(RangeQuery(range: .all)).value.items
+    let call = try await client.keyspace(keyspace).page(RangeQuery(range: .all)).value.items
     for round in 1...options.rounds { report.quiet.append(try await window("empty, \(round) of \(options.rounds)", nil, calls)) }
     System.say("putting \(grouped(Double(options.keys))) keys")
     if let calls { try await calls.add(options.keys, copiesOf: call) } else { _ = try await driver.fillAll(since: Clock.now()) }

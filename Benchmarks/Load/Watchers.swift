@@ -12,7 +12,7 @@ enum Watchers {
   static func watch(_ keys: [Key], in keyspace: Keyspace) -> Task<Void, any Error> {
     Task.detached {
       try await withThrowingTaskGroup(of: Void.self) { group in
-        for key in keys { group.addTask { for try await _ in keyspace.watch(key) {} } }
+        for key in keys { group.addTask { for try await _ in try await keyspace.startWatch(key) {} } }
         try await group.waitForAll()
       }
     }

@@ -61,9 +61,9 @@ extension ClusterScenarios {
     private func refusals(_ lab: LabCluster, _ stolen: Keyspace) async throws {
       let request = Identifier.random()
       let wales = lab.client.keyspace("wales")
-      try await wales.put(Self.secret, "first")
-      let revision = try await wales.put(Self.secret, "second", wantsPrevious: true, options: .init(request: request))
-        .revision
+      try await wales.put(Self.secret, "first", options: .forging)
+      let named = WriteOptions(request: request, includingReserved: true)
+      let revision = try await wales.put(Self.secret, "second", wantsPrevious: true, options: named).revision
       for node in lab.nodes.map(\.name) {
         let (there, stale) = (ReadOptions(node: node), stolen.stale(maxAge: .seconds(60), notBefore: revision))
         await expectRefusal { try await stolen.get(Self.secret, options: there) }
@@ -73,10 +73,10 @@ extension ClusterScenarios {
         #expect(lab.log(node).contains("refused a request: b/service/booking may not read"))
         #expect(!lab.log(node).contains("9434765919"))
       }
-      await expectRefusal { try await stolen.put(Self.secret, "x") }
-      await expectRefusal { try await stolen.delete(KeyRange(prefix: "r/Slot/")) }
+      await expectRefusal { try await stolen.put(Self.secret, "x", options: .forging) }
+      await expectRefusal { try await stolen.delete(KeyRange(prefix: "r/Slot/"), options: .forging) }
       await expectRefusal { try await stolen.compact(revision) }
-      await expectRefusal { try await stolen.put("meta/index-keys", "x") }
+      await expectRefusal { try await stolen.put("meta/index-keys", "x", options: .forging) }
     }
 
     private func withoutRole(_ lab: LabCluster, _ pki: LabCertificates, booking: TLSFiles) async throws {
@@ -101,7 +101,8 @@ extension ClusterScenarios {
       try await RawConnection.http(
         lab.node("england-2").http, "/keyspaces/wales/v3/kv/put",
         body: #"{"key":"\#(Base64.encode(Array(key.utf8)))"}"#,
-        header: token.map { "authorization: Bearer \($0)" } ?? "x-actor: somebody else", as: files
+        header: "x-including-reserved: true\r\n"
+          + (token.map { "authorization: Bearer \($0)" } ?? "x-actor: somebody else"), as: files
       ).text
     }
 
@@ -239,7 +240,7 @@ extension ClusterScenarios {
       try await untilRefused(at: "england-1")
       try await lab.untilCaughtUp()
       try await lab.does("grant", "b/service/", "booking")
-      try await stolen.put("r/Slot/2", "x")
+      try await stolen.put("r/Slot/2", "x", options: .forging)
     }
 
     private func revokedByName(_ lab: LabCluster, _ pki: LabCertificates) async throws {
@@ -331,7 +332,7 @@ extension ClusterScenarios {
       let status = try await lab.does("cluster", "status")
       #expect(status.contains("Supplier B is isolated since 20") && status.contains(": ransomware\n"), "\(status)")
       await #expect(throws: QuartetError.self) {
-        try await stolen.put("r/Slot/3", "x", options: .init(timeout: .seconds(1)))
+        try await stolen.put("r/Slot/3", "x", options: .init(timeout: .seconds(1), includingReserved: true))
       }
       #expect(
         try await put("r/Slot/3", lab, as: try #require(lab.certificates).person, token: token).hasPrefix(

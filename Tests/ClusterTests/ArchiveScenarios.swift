@@ -113,7 +113,8 @@ private struct ArchivedCall {
 
   func expectLimitsOfRole() async throws {
     for line in [
-      "kv delete r/Patient/\(patient)", "kv delete r/AllergyIntolerance/\(allergy)", "kv compact newest",
+      "kv delete r/Patient/\(patient) --including-reserved",
+      "kv delete r/AllergyIntolerance/\(allergy) --including-reserved", "kv compact newest",
       "patient erase \(patient) \(bothCopies) --reason review --yes",
       "archive acknowledge-loss \(bothCopies) --file 2027-01-01/\(Identifier.zero.hex) --reason lost --yes",
     ] {

@@ -201,7 +201,8 @@ extension ClusterScenarios {
         let row = try #require(record)
         let compare = Compare(key: row.key, relation: .equal, target: .modRevision(row.modRevision))
         let put = Operation.put(key: row.key, value: try #require(row.value), wantsPrevious: false)
-        #expect(try await england.transaction(Transaction(compares: [compare], success: [put])).value.succeeded)
+        let rewrite = Transaction(compares: [compare], success: [put])
+        #expect(try await england.transaction(rewrite, options: .forging).value.succeeded)
       }
       try await replace(records.first { $0.modRevision.rawValue > 1 << 32 })
       let kept = records.first { $0.modRevision.rawValue < 1 << 32 }
@@ -225,8 +226,8 @@ extension ClusterScenarios {
       let error = await #expect(throws: QuartetError.self) {
         try await england.asOf(Revision(point.rawValue + 1)).get("x")
       }
-      #expect(try await england.put("quartet/none", "").revision.rawValue > 1 << 32 && error?.code == .compacted)
-      try await england.delete(KeyRange(only: "quartet/none"))
+      #expect(try await england.put("app/none", "").revision.rawValue > 1 << 32 && error?.code == .compacted)
+      try await england.delete(KeyRange(only: "app/none"))
     }
 
     /// Checks that a restored cluster can replace a node, restart, and be restored again.

@@ -85,7 +85,7 @@ extension ClusterScenarios {
         try lab.start(leader)
         let newest = try keyFile("b", in: place)
         try await lab.does("encounters", "check", "--index-keys", newest.path)
-        try await lab.does("kv", "put", "r/Patient/forged", "a ransom note")
+        try await lab.does("kv", "put", "r/Patient/forged", "a ransom note", "--including-reserved")
         let forged = try await lab.quartet(words: ["kv", "get", "r/Patient/forged", "--index-keys", newest.path])
         #expect(forged.errors.contains("may be forged"))
         for words in [["range"], ["range", "--base64"], ["range", "--hex"], ["history"], ["get", "--json"]] {
@@ -93,7 +93,7 @@ extension ClusterScenarios {
           let mark = words.contains("--json") ? "is_accepted" : "(not encrypted)"
           #expect(shown.text.ranges(of: mark).count == 1, "\(words)")
         }
-        try await lab.does("kv", "delete", "r/Patient/forged")
+        try await lab.does("kv", "delete", "r/Patient/forged", "--including-reserved")
         let opened = try await lab.does("kv", "range", "--index-keys", keyFile("clear", "a", in: place).path).split(
           separator: "\n")
         #expect(opened.count > 1_000 && opened.allSatisfy { $0.hasSuffix("\t(encrypted)") })

@@ -13,8 +13,8 @@ struct EphemeralTests {
     let quartet = try await Quartet.ephemeral()
     defer { quartet.stop() }
     let england = quartet.keyspace("england")
-    let put = try await england.put(Key("r/Patient/1"), Array("{}".utf8))
-    let got = try await england.get(Key("r/Patient/1"))
+    let put = try await england.put(Key("app/1"), Array("{}".utf8))
+    let got = try await england.get(Key("app/1"))
     #expect(got.value?.value?.bytes == Array("{}".utf8))
     #expect(got.value?.modRevision == put.revision)
     #expect(got.origin.node == "ephemeral")

@@ -235,9 +235,11 @@ extension ClusterScenarios {
     private func attacked(_ machines: Machines, _ desks: MachineDesks) async throws {
       let own = ["england-2", "wales-1"]
       let stolen =
-        "quartet kv put r/Slot/x y --keyspace wales --timeout 2s --tls-certificate stolen/b/booking/service.pem"
+        "quartet kv put r/Slot/x y --including-reserved --keyspace wales --timeout 2s "
+        + "--tls-certificate stolen/b/booking/service.pem"
       try await machines.shell(
-        "cp -r pki stolen; quartet kv put ix/slot/x y --keyspace wales --tls-certificate stolen/b/booking/service.pem")
+        "cp -r pki stolen; quartet kv put ix/slot/x y --including-reserved --keyspace wales "
+          + "--tls-certificate stolen/b/booking/service.pem")
       _ = try await eventually("B may be lost") {
         try? await machines.shell("quartet cluster drill supplier B --plan")
       }
@@ -256,7 +258,7 @@ extension ClusterScenarios {
       #expect(try await machines.shell("quartet rules show").contains("Refuses access for supplier b\n"))
       try await machines.manual("Replace tokens", of: "RECOVERY")
       try await machines.manual("List the patients that it read", of: "RECOVERY")
-      try await machines.shell("quartet kv delete ix/slot/x --keyspace wales")
+      try await machines.shell("quartet kv delete ix/slot/x --including-reserved --keyspace wales")
       #expect(
         try await machines.manual("Audit its writes", of: "RECOVERY").contains("b/service/booking  put ix/slot/x"))
       for name in own { try await machines.shell("ssh \(name) systemctl restart quartet") }

@@ -36,13 +36,13 @@ extension ClusterScenarios {
 
     private func deleteAndRevert(_ lab: LabCluster) async throws {
       for key in ["apple", "mango", "zebra"] { try await run("kv put \(key) 1", lab) }
-      #expect(try await run("kv delete apple zebra --plan", lab).text == "apple\nmango\n")
+      #expect(try await run("kv delete apple zebra --including-reserved --plan", lab).text == "apple\nmango\n")
       #expect(try await run("kv range app", lab).errors.contains("add --prefix"))
       #expect(try await run("kv range app --prefix", lab).errors.isEmpty)
-      let deletion = "kv delete apple zebra --cluster \(lab.clusterFile) --request-id 8f14e45fceea467fa0d66f1a2b3c4d5e"
+      let deletion = "kv delete apple zebra --including-reserved --cluster \(lab.clusterFile) --request-id order-17"
       let message = try await run(deletion, lab).errors
-      #expect(message.contains("deleted 2 keys") && message.contains("patients' records"))
-      #expect(try await !run("kv delete zeb --prefix --plan", lab).errors.contains("patients' records"))
+      #expect(message.contains("deleted 2 keys"))
+      #expect(try await run("kv delete apple zebra", lab, exit: 2).errors.contains("patients' records"))
       #expect(try await run("kv delete zeb*", lab).errors.contains("not a wildcard"))
       // A retry must name the deletion's revision, and not that of this later write.
       try await run("kv put zebra 2", lab)

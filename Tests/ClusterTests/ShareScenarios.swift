@@ -35,7 +35,8 @@ extension ClusterScenarios {
         // With a quota of two sessions, this works only if each command closes its session.
         for _ in 0..<12 {
           try await lab.does(
-            "kv", "put", "r/Slot/1", "x", "--keyspace", "scotland", "--tls-certificate", files.certificate)
+            "kv", "put", "r/Slot/1", "x", "--including-reserved", "--keyspace", "scotland",
+            "--tls-certificate", files.certificate)
         }
         try await bytes(lab, clients[0].keyspace("wales"))
         _ = try await eventually("a log names the caller") {
@@ -51,7 +52,7 @@ extension ClusterScenarios {
     }
 
     private func use(_ lab: LabCluster, _ writer: QuartetClient? = nil) async throws -> JSONValue? {
-      try await writer?.keyspace("wales").put("r/Slot/first", "x")
+      try await writer?.keyspace("wales").put("r/Slot/first", "x", options: .forging)
       let answer = try JSONValue(parsing: try await lab.quartet("cluster", "callers", "--json").output)
       return answer["callers"]?.array?.first { $0["name"] == "b/service/booking" && $0["keyspace"] == "wales" }
     }
@@ -62,7 +63,8 @@ extension ClusterScenarios {
         for number in 0..<24 {
           group.addTask {
             let value = [UInt8](repeating: 7, count: 32 << 10)
-            try await wales.put(Key("r/Slot/\(number)"), value, options: WriteOptions(timeout: .hangLimit))
+            try await wales.put(
+              "r/Slot/\(number)", value, options: WriteOptions(timeout: .hangLimit, includingReserved: true))
           }
         }
         try await group.waitForAll()
@@ -73,13 +75,15 @@ extension ClusterScenarios {
     }
 
     private func sessions(_ lab: LabCluster, _ wales: [Keyspace]) async throws {
-      try await wales[1].put("r/Slot/second", "x")
+      try await wales[1].put("r/Slot/second", "x", options: .forging)
       try await lab.kill(lab.nodes.map(\.name))
       try lab.startAll()
       try await lab.untilCaughtUp()
       for keyspace in LabCluster.keyspaces { _ = try await lab.homeLeader(of: keyspace) }
-      for holder in wales.prefix(2) { try await holder.put("r/Slot/again", "x") }
-      let error = await #expect(throws: QuartetError.self) { try await wales[2].put("r/Slot/third", "x") }
+      for holder in wales.prefix(2) { try await holder.put("r/Slot/again", "x", options: .forging) }
+      let error = await #expect(throws: QuartetError.self) {
+        try await wales[2].put("r/Slot/third", "x", options: .forging)
+      }
       #expect(error?.code == .overloaded && error?.outcome == .notApplied)
       #expect(error?.message.contains("exceeded its quota of sessions") == true)
       #expect(try await lab.does("cluster", "callers").contains("2 of 2"))

@@ -35,7 +35,7 @@ extension ClusterScenarios {
         // history.
         let finished = try await EncounterStore(lab.client, secrets: .development).openCall(
           at: EncounterLab.services[1])
-        try await stolen.keyspace("scotland").delete(KeyRange(prefix: "q/"))
+        try await stolen.keyspace("scotland").delete(KeyRange(prefix: "q/"), options: .forging)
         try await lab.does("encounter", "close", "\(finished)", "--outcome", "19712007", "--tell", "W97003")
         var printed = ""
         for line in try Lab.commands(under: "Records were overwritten", of: "RECOVERY") {
@@ -77,13 +77,15 @@ extension ClusterScenarios {
         try await withThrowingDiscardingTaskGroup { group in
           for lane in 0..<32 {
             group.addTask {
-              for place in stride(from: lane, to: keys.count, by: 32) { try await store.put(keys[place], "pay") }
+              for place in stride(from: lane, to: keys.count, by: 32) {
+                try await store.put(keys[place], "pay", options: .forging)
+              }
             }
           }
         }
         try await store.put("ransom/note", "pay")
       }
-      try await stolen.keyspace("england").delete(KeyRange(prefix: "r/Patient/"))
+      try await stolen.keyspace("england").delete(KeyRange(prefix: "r/Patient/"), options: .forging)
       return (before, try await EncounterStore(stolen, secrets: .development).openCall(at: EncounterLab.services[2]))
     }
 

@@ -34,7 +34,7 @@ extension ClusterScenarios {
 
     private func largeRevision(_ wales: Keyspace) async throws {
       try await wales.put("w/before", "unseen")
-      var watch = wales.watch(prefix, options: WatchOptions(wantsPrevious: true)).makeAsyncIterator()
+      var watch = try await wales.startWatch(prefix, options: WatchOptions(wantsPrevious: true)).makeAsyncIterator()
       let start = try #require(try await watch.next())
       #expect(start.changes.isEmpty && !start.isBehind)
       let value = Value([UInt8](repeating: 7, count: 100_000))
@@ -73,15 +73,15 @@ extension ClusterScenarios {
       let booking = try QuartetClient(clusterFile: lab.clusterFile, options: .init(tls: files))
       defer { booking.close() }
       try await lab.does("grant", "health/person/operator", "administrator", "b/service/booking", "booking")
-      var watch = booking.keyspace("wales").watch(KeyRange(prefix: "r/Slot/")).makeAsyncIterator()
+      var watch = try await booking.keyspace("wales").startWatch(KeyRange(prefix: "r/Slot/")).makeAsyncIterator()
       _ = try await watch.next()
       try await lab.does("grant", "b/service/booking", "booking", "--undo")
-      try await wales.put("r/Slot/1", "secret")
+      try await wales.put("r/Slot/1", "secret", options: .forging)
       #expect(await #expect(throws: QuartetError.self) { try await watch.next() }?.code == .unauthorised)
     }
 
     private func lostLeaders(_ lab: LabCluster, _ wales: Keyspace) async throws {
-      var watch = wales.watch(prefix).makeAsyncIterator()
+      var watch = try await wales.startWatch(prefix).makeAsyncIterator()
       _ = try await watch.next()
       // Another client writes, so that the watching one must find each new leader by itself.
       let writer = try QuartetClient(clusterFile: lab.clusterFile, options: .init(tls: lab.certificates?.person))
@@ -107,7 +107,7 @@ extension ClusterScenarios {
     }
 
     private func lostMajority(_ lab: LabCluster, _ wales: Keyspace) async throws {
-      var watch = wales.watch(prefix).makeAsyncIterator()
+      var watch = try await wales.startWatch(prefix).makeAsyncIterator()
       _ = try await watch.next()
       let leader = try await lab.someLeader(of: "wales").node
       try await lab.kill(Array(lab.nodes.map(\.name).filter { $0 != leader }.prefix(3)))

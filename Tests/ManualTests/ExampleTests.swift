@@ -39,6 +39,19 @@ struct ExampleTests {
     #expect(!blocks.isEmpty && unknown == [])
   }
 
+  @Test("Each block of the client's page is a whole file, but for its import")
+  func isWhole() throws {
+    func body(_ text: some StringProtocol) -> [Substring] {
+      String(text).split(separator: "\n").filter { $0 != "import QuartetClient" }
+    }
+    let folder = "Tests/ManualTests/Examples"
+    let files = try LocalFiles.names(in: "\(ProjectFiles.root)/\(folder)").map {
+      body(try Page("\(folder)/\($0)").text)
+    }
+    let blocks = try Page("Sources/Client/QuartetClient/README.md").text.split(separator: "```swift\n").dropFirst(2)
+    #expect(blocks.count > 5 && blocks.map { body($0.split(separator: "```")[0]) }.filter { !files.contains($0) } == [])
+  }
+
   @Test("The client's page names all reserved prefixes")
   func reservedPrefixes() throws {
     let text = try Page("Sources/Client/QuartetClient/README.md").text
@@ -57,5 +70,10 @@ struct ExampleTests {
     let wales = node.keyspace("wales")
     try await takeDesk(in: wales)
     #expect(try await wales.get("desks/7").value == nil)
+    for _ in 0..<2 { try await takeFromStock(for: 17, in: wales) }
+    try await moveDispatcher(from: "stock", to: "spare", in: wales)
+    try await publishTotal(5, in: wales)
+    #expect(try await wales.get(["stock", "spare", "report/total"]).value.map { try $0?.string } == ["98", "1", "5"])
+    #expect(try await leaseExpires())
   }
 }

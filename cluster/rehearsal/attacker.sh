@@ -72,14 +72,15 @@ overwrite() {
   shift
   for key in "$@"; do puts+=("{\"put\": \"$key\", \"value\": \"$ransom_note\"}"); done
   (IFS=,; echo "{\"success\": [${puts[*]}]}") |
-    with_stolen_key kv txn - --keyspace "$nation" --timeout ${hang_limit}s &> output ||
+    with_stolen_key kv txn - --including-reserved --keyspace "$nation" --timeout ${hang_limit}s &> output ||
     give_up "the attack did not succeed: $(cat output)"
 }
 
 start_flood() {
   { echo "$ransom_note"; head -c 1M /dev/urandom; } > megabyte
   truncate -s 1M megabyte
-  show quartet kv put r/Communication/flood-N --file megabyte --keyspace england --tls-certificate stolen/service.pem
+  show quartet kv put r/Communication/flood-N --file megabyte --including-reserved \
+    --tls-certificate stolen/service.pem
   say "  … again and again, up to $most_flood_megabytes MiB"
   in_background flood
   flooder=$!
@@ -99,7 +100,7 @@ has_flooded() { (($(count_flood) >= $1)); }
 flood() {
   local count
   for ((count = 1; count <= most_flood_megabytes; count++)); do
-    with_stolen_key kv put "r/Communication/flood-$count" --file megabyte --keyspace england >> flood.log 2>&1 || true
+    with_stolen_key kv put "r/Communication/flood-$count" --file megabyte --including-reserved >> flood.log 2>&1 || true
   done
 }
 
@@ -110,7 +111,7 @@ search_stolen_disks() {
 
 expect_key_refused() {
   say "The attacker tries the stolen key again, and is told:"
-  if with_stolen_key kv put r/Patient/again "$ransom_note" --timeout 2s &> output; then
+  if with_stolen_key kv put r/Patient/again "$ransom_note" --including-reserved --timeout 2s &> output; then
     give_up "the stolen key still works"
   fi
   print_start_of 3 < output

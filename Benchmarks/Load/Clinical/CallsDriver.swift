@@ -111,7 +111,8 @@ final class CallsDriver: ClinicalWorkload {
               )
               return Operation.put(key: Key(Array(key)), value: row.value, wantsPrevious: false)
             }
-            _ = try await keyspace.transaction(Transaction(success: puts))
+            _ = try await keyspace.transaction(
+              Transaction(success: puts), options: WriteOptions(includingReserved: true))
           }
         }
       }

@@ -29,8 +29,8 @@ struct QueueDriver: QuartetLoad {
       let puts = (0..<100).map {
         Operation.put(key: Key(start + Array("\($0)".utf8)), value: value, wantsPrevious: false)
       }
-      _ = try await keyspace.transaction(Transaction(success: puts))
-      try await keyspace.delete(KeyRange(prefix: Key(start)))
+      _ = try await keyspace.transaction(Transaction(success: puts), options: WriteOptions(includingReserved: true))
+      try await keyspace.delete(KeyRange(prefix: Key(start)), options: WriteOptions(includingReserved: true))
     }
   }
 

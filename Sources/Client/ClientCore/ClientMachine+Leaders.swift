@@ -99,7 +99,7 @@ extension ClientMachine {
 
   /// Not one that is silent to this client and to another node: a write that waits here ends as not applied, and one that
   /// was sent there as unknown.
-  private func writableLeader(_ slot: Int) -> Int? {
+  func writableLeader(_ slot: Int) -> Int? {
     guard !routes[slot].isFenced(routes[slot].term) else { return nil }
     guard let leader = routes[slot].leader, let node = path(to: leader), nodes[node].carriesWrites else { return nil }
     return nodes[node].isSuspect && routes[slot].leaderlessAt != nil ? nil : node
@@ -127,6 +127,8 @@ extension ClientMachine {
   }
 
   mutating func releaseStalled(_ slot: Int, at now: Moment, into effects: inout [ClientEffect]) {
+    // Queued writes may have waited for the backlog of an earlier leader's connection.
+    defer { pump(slot, at: now, into: &effects) }
     guard !routes[slot].stalled.isEmpty, writableLeader(slot) != nil else { return }
     for id in routes[slot].stalled.takeAll() {
       guard case .stalled? = calls[id]?.place else { continue }

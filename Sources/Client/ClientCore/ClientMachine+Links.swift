@@ -92,6 +92,7 @@ extension ClientMachine {
     let sent = nodes[node].sent
     nodes[node].sent = []
     nodes[node].live = 0
+    nodes[node].backlog = LinkBacklog()
     for number in sent {
       guard let lost = outstanding.removeValue(forKey: number), case .call(let id) = lost.purpose else { continue }
       requestLost(id, node, reason, at: now, into: &effects)
@@ -143,6 +144,7 @@ extension ClientMachine {
     }
     outstanding[reply.number] = nil
     nodes[node].live -= 1
+    let hasMadeRoom: Bool = nodes[node].backlog.noteArrived(through: request.offset)
     if request.wait == .zero { nodes[node].latency.record(now - request.sentAt, at: now) }
     compactSent(node)
     switch request.purpose {
@@ -154,8 +156,13 @@ extension ClientMachine {
       releaseParked(at: now, into: &effects)
     case .call(let id):
       if case .cluster(let map) = reply.body { learn(map, busy: reply.busyNodes, from: node, at: now, into: &effects) }
+      if let ticket = request.ticket, routes[ticket.slot].epoch == request.epoch {
+        let isApplied: Bool = if case .applied = reply.body { true } else { false }
+        routes[ticket.slot].window.noteAnswered(ticket, after: now - request.sentAt, isApplied: isApplied)
+      }
       answered(id, request, reply, at: now, into: &effects)
     }
+    if hasMadeRoom { pumpAll(at: now, into: &effects) }
   }
 
   /// Forgets answered numbers once they are the most.

@@ -22,7 +22,9 @@ extension ClientMachine {
       dropStaleSessions(slot, at: now)
       for session in routes[slot].sessions.indices where routes[slot].sessions[session].hasRoom {
         routes[slot].sessions[session].isClosing = true
-        let (id, writer): (CallID, Int) = (addClosing(slot, timeout, at: now), routes[slot].writer(named: ""))
+        let (id, writer): (CallID, Int) = (
+          addClosing(slot, timeout, at: now), routes[slot].writer(named: "", isLarge: false)
+        )
         send(id, of: writer, inSession: session, at: now, into: &effects)
       }
       // A session that may have been opened is awaited, and then closed.

@@ -12,7 +12,8 @@ extension ClientMachine {
       case .write(_, let write) = calls.values[index].body
     else { preconditionFailure("\(id) is not a write") }
     let weight: Int = calls.values[index].weight
-    let writer: Int = routes[slot].writer(named: write.actor.isAuthenticated ? write.actor.principal : "")
+    let writer: Int = routes[slot].writer(
+      named: write.actor.isAuthenticated ? write.actor.principal : "", isLarge: weight > Writer.smallBytesMax)
     guard routes[slot].queuedCalls + routes[slot].writers[writer].queue.waiting < 2 * configuration.queueMax,
       routes[slot].queuedBytes + routes[slot].writers[writer].queuedBytes + 2 * weight <= 2 * Self.queuedBytesMax
     else {
@@ -42,6 +43,22 @@ extension ClientMachine {
     }
   }
 
+  mutating func pumpAll(at now: Moment, into effects: inout [ClientEffect]) {
+    for slot in routes.indices { pump(slot, at: now, into: &effects) }
+  }
+
+  /// Whether the ``SendWindow`` has room for the writer's next write.
+  private func hasRoom(for weight: Int, of writer: Int, _ slot: Int) -> Bool {
+    let own: Int = routes[slot].writers[writer].bytesOut
+    if !routes[slot].writers[writer].isLarge, own < Writer.smallBytesMax { return true }
+    let (all, window): (Int, Int) = (routes[slot].bytesOut, routes[slot].window.size)
+    if own > 0, all + own + 2 * weight > 2 * window { return false }
+    let backlog: Int = writableLeader(slot).map { nodes[$0].backlog.bytes } ?? all
+    guard own == 0 else { return backlog + own + 2 * weight <= 2 * window }
+    // A caller's first write may exceed the window, and does not wait for others' writes that the leader holds.
+    return backlog < 2 * window && all < 2 * SendWindow.sizes.upperBound
+  }
+
   /// Returns false if the writer has no write that can leave its queue.
   private mutating func sendNext(of writer: Int, _ slot: Int, at now: Moment, into effects: inout [ClientEffect])
     -> Bool
@@ -54,17 +71,21 @@ extension ClientMachine {
     let deadline: Moment = calls.values[index].deadline
     let (session, wantsAnother): (Int?, Bool) = chooseSession(for: writer, slot)
     defer { if wantsAnother { open(slot, at: now, into: &effects) } }
-    guard let session, routes[slot].stalled.waiting < configuration.queueMax,
-      routes[slot].bytesOut + routes[slot].writers[writer].bytesOut + 2 * weight <= 2 * Self.bytesOutMax
-    else { return false }
+    guard let session, routes[slot].stalled.waiting < configuration.queueMax else { return false }
+    guard hasRoom(for: weight, of: writer, slot) else {
+      routes[slot].writers[writer].isHeldBack = true
+      return false
+    }
+    let isCrowding: Bool =
+      routes[slot].writers[writer].isHeldBack
+      || routes[slot].sessions[session].isCrowded
+        && routes[slot].writers[writer].callsOut * 2 > routes[slot].sessions[session].span
     routes[slot].writers[writer].queue.removeFirst()
     routes[slot].noteDequeued(from: writer, weight: weight)
     calls.values[index].place = .out
     // Its answer would come too late. If such writes were sent, an overloaded cluster would do all its work in vain,
-    // because the oldest are always about to time out. Only the writer that crowds the session is refused.
-    if routes[slot].sessions[session].isCrowded, deadline - now < routes[slot].writeTook * 5 / 4,
-      routes[slot].writers[writer].callsOut * 2 > routes[slot].sessions[session].span
-    {
+    // because the oldest are always about to time out. Only a writer that fills the session or the window is refused.
+    if isCrowding, deadline - now < routes[slot].writeTook * 5 / 4 {
       finish(id, overloaded("writes are queued, and each takes \(routes[slot].writeTook)"), at: now, into: &effects)
     } else {
       send(id, of: writer, inSession: session, at: now, into: &effects)

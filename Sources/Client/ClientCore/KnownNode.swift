@@ -56,6 +56,7 @@ struct KnownNode: Sendable {
   var sent: [UInt64] = []
   /// How many of `sent` are not answered.
   var live = 0
+  var backlog = LinkBacklog()
   var isWatched = false
   var isAskedForMap = false
   var askedForMapAt = Moment.zero

@@ -49,6 +49,7 @@ struct Route: Sendable {
   var isPumping = false
   /// Bytes of writes that have their place and are not ended.
   var bytesOut = 0
+  var window = SendWindow()
   /// Calls that wait for a leader.
   var stalled = CallQueue()
 

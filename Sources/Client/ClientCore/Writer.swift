@@ -1,8 +1,14 @@
-/// The writes of one caller in one keyspace. A gateway or a FHIR server has a writer for each authenticated caller, and
-/// any other client has only one.
+/// The large or the small writes of one caller in one keyspace. They are kept apart, so that large ones never take all
+/// the room. A gateway or a FHIR server has writers for each authenticated caller.
 struct Writer: Sendable {
+  /// A write of more bytes is large.
+  static let smallBytesMax: Int = 32 << 10
+
   /// The authenticated caller, or empty for the client's own writes.
   var name: String
+  var isLarge: Bool
+  /// Whether its queue has waited for room in the ``SendWindow`` since it was last empty.
+  var isHeldBack: Bool = false
   /// The writes that wait for a place in a session.
   var queue = CallQueue()
   var queuedBytes: Int = 0
@@ -17,13 +23,16 @@ struct Writer: Sendable {
 
 extension Route {
   /// Returns the position of the caller's writer. An idle one is reused, so that positions stay valid and few.
-  mutating func writer(named name: String) -> Int {
-    if let place = writers.indices.first(where: { writers[$0].name == name }) { return place }
+  mutating func writer(named name: String, isLarge: Bool) -> Int {
+    if let place = writers.indices.first(where: { writers[$0].isLarge == isLarge && writers[$0].name == name }) {
+      return place
+    }
     guard let place = writers.indices.first(where: { writers[$0].isIdle }) else {
-      writers.append(Writer(name: name))
+      writers.append(Writer(name: name, isLarge: isLarge))
       return writers.count - 1
     }
     writers[place].name = name
+    writers[place].isLarge = isLarge
     return place
   }
 
@@ -34,6 +43,7 @@ extension Route {
     writers[writer].queuedBytes -= weight
     queuedBytes -= weight
     queuedCalls -= 1
+    if writers[writer].queue.isEmpty { writers[writer].isHeldBack = false }
   }
 
   /// Records that a call with a place in a session has ended, or has lost that place.

@@ -28,14 +28,14 @@ public struct ReadOptions: Hashable, Sendable {
 
 /// How a write is named, remembered and carried out.
 public struct WriteOptions: Hashable, Sendable {
-  /// The request's own name, so that another process can send it again and is answered the same; zero: none. Make one
-  /// with `Identifier.random()`.
+  /// The request's own name, so that another process can send it again and is answered the same; zero: none. The
+  /// initialiser also takes a `UUID` or text.
   public var request: Identifier
   /// To be set by who sends ``request`` for the first time, and only then. Else `notApplied` is said only where it holds for every
   /// copy of the write: that this one did nothing says nothing of those before it.
   public var isNew = false
   /// How long the outcome is remembered under ``request``, in the keyspace's log time; at most
-  /// `Limits.keepForMax`. An hour unless it is set, so that a write whose outcome is `unknown` can be sent again.
+  /// `Limits.keepForMax`. By default 96 hours for a `UUID` or text, and an hour for an ``Identifier``.
   /// Zero: for no longer than this client's session needs, and whoever sends the same id later executes it again.
   public var keepFor: Interval {
     get { chosenKeepFor ?? (request.isZero ? .zero : .seconds(3_600)) }
@@ -50,8 +50,8 @@ public struct WriteOptions: Hashable, Sendable {
   /// whose answer is missing, or that may have been sent before (``isNew``), is `unknown`.
   public var timeout: Interval?
   public var resending: Resending
-  /// The write is meant for patients' records, so it causes no warning.
-  package var mayWriteReserved = false
+  /// Allows a write under the prefixes of patients' records, as for a repair or to move your own keys away from them.
+  public var includingReserved: Bool
 
   /// What may be done when the answer does not come.
   public enum Resending: Hashable, Sendable {
@@ -62,23 +62,42 @@ public struct WriteOptions: Hashable, Sendable {
   }
 
   public init(
-    request: Identifier = .zero, keepFor: Interval? = nil, actor: Actor = Actor(), correlation: Identifier = .zero,
-    timeout: Interval? = nil, resending: Resending = .inSession
+    request: (any IdempotencyKey)? = nil, keepFor: Interval? = nil, actor: Actor = Actor(),
+    correlation: Identifier = .zero, timeout: Interval? = nil, resending: Resending = .inSession,
+    includingReserved: Bool = false
   ) {
-    self.request = request
-    chosenKeepFor = keepFor
+    self.request = request?.asIdentifier ?? .zero
+    chosenKeepFor = keepFor ?? (request is Identifier ? nil : request?.standardKeepFor)
     self.actor = actor
     self.correlation = correlation
     self.timeout = timeout
     self.resending = resending
+    self.includingReserved = includingReserved
   }
 
   public static let standard = WriteOptions()
 
-  package static func forRecords(timeout: Interval?) -> WriteOptions {
-    var options = WriteOptions(timeout: timeout)
-    options.mayWriteReserved = true
-    return options
+  /// Throws if a keyspace must not send the command with these options.
+  package func check(_ command: CommandBody, in keyspace: String) throws(QuartetError) {
+    let isKeyMissing: Bool = request.isZero && keepFor > .zero
+    if let problem = isKeyMissing ? "the idempotency key is missing, empty or the nil UUID" : command.leaseProblem {
+      throw QuartetError(code: .invalidArgument, outcome: .notApplied, message: problem)
+    }
+    guard !includingReserved else { return }
+    try command.refuseIfReserved(in: keyspace, unless: "pass 'WriteOptions(includingReserved: true)'")
+  }
+}
+
+extension CommandBody {
+  /// Throws if the command may put or delete a row of a patient. No node checks this, because servers of 0.8.0 do not
+  /// say which of their writes are meant for such rows.
+  /// - Parameter way: how the caller's interface allows the write.
+  package func refuseIfReserved(in keyspace: String, unless way: String) throws(QuartetError) {
+    guard let prefix = ReservedPrefixes.first(writtenBy: self), Nation(keyspace) != nil else { return }
+    throw QuartetError(
+      code: .reservedPrefix, outcome: .notApplied,
+      message: "the write reaches '\(prefix)', where patients' records or their indexes are stored: keep your own keys "
+        + "under 'app/'. If you do mean those rows, \(way)")
   }
 }
 

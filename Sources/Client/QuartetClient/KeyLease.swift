@@ -43,18 +43,6 @@ extension KeyValueStore {
     try await leaseStep(.list, options)
   }
 
-  /// Sets `key` to `value` until the lease ends, or the key is put again.
-  @discardableResult
-  public func put(
-    _ key: Key, _ value: Value, lease: LeaseID, wantsPrevious: Bool = false, options: WriteOptions = .standard
-  ) async throws(QuartetError) -> Reply<PutResult> {
-    var transaction = Transaction(success: [.put(key: key, value: value, wantsPrevious: wantsPrevious)])
-    transaction.leases[key] = lease
-    let reply = try await self.transaction(transaction, options: options)
-    guard case .put(let previous)? = reply.value.responses.first else { throw .mismatch(reply) }
-    return reply.map { _ in PutResult(previous: previous) }
-  }
-
   package func leaseStep(_ step: LeaseStep, _ options: WriteOptions) async throws(QuartetError) -> Reply<[LeaseState]> {
     do throws(QuartetError) {
       return try await transaction(Transaction(step), options: options).map(\.leases)

@@ -1,5 +1,5 @@
-public import QuartetBase
-public import QuartetModel
+import QuartetBase
+import QuartetModel
 import QuartetNetwork
 
 extension ChangeSource {
@@ -21,11 +21,15 @@ extension ChangeSource {
   /// - Throws: `deadlineExceeded` after `timeout`, and then `body` has not run. `lockLost` if the lock may have been
   ///   lost, or `clusterReplaced`: then `body` is cancelled, and has ended before this returns. `lockKeyWritten` if
   ///   `body` has written the lock's own key.
-  @_disfavoredOverload
   public func holdingLock<Result>(
-    _ key: Key, timeToLive: Duration = .seconds(10), holder: Value = "", timeout: Duration? = nil,
-    isolation: isolated (any _Concurrency.Actor)? = #isolation, _ body: (KeyLock) async throws -> Result
+    _ key: some KeyConvertible, timeToLive: Duration = .seconds(10), holder: any ValueConvertible = "",
+    timeout: Duration? = nil, isolation: isolated (any _Concurrency.Actor)? = #isolation,
+    _ body: (KeyLock) async throws -> Result
   ) async throws -> Result {
+    let (key, holder) = (key.asKey, holder.asValue)
+    // A patient's row would look like a lock that is never freed.
+    try CommandBody.transaction(Transaction(success: [.put(key: key, value: holder)]))
+      .refuseIfReserved(in: name, unless: "write them without a lock")
     let end: Moment? = timeout.map { Clock.now() + Interval($0) }
     return try await withoutActuallyEscaping(body) { body in
       let borrowed = BorrowedBody(body)
@@ -34,20 +38,6 @@ extension ChangeSource {
       guard let result = borrowed.result else { preconditionFailure("a lock was freed before its body returned") }
       return result
     }
-  }
-
-  /// Waits for the lock, runs `body` on the caller's actor, and frees the lock.
-  ///
-  /// ```swift
-  /// try await keyspace.holdingLock("rota/\(station)/lock", holder: hostName) { _ in try await rebuildRota() }
-  /// ```
-  @_disfavoredOverload
-  public func holdingLock<Result>(
-    _ key: String, timeToLive: Duration = .seconds(10), holder: String = "", timeout: Duration? = nil,
-    isolation: isolated (any _Concurrency.Actor)? = #isolation, _ body: (KeyLock) async throws -> Result
-  ) async throws -> Result {
-    try await holdingLock(
-      Key(key), timeToLive: timeToLive, holder: Value(holder), timeout: timeout, isolation: isolation, body)
   }
 }
 

@@ -56,20 +56,31 @@ public struct History: Hashable, Sendable {
 
 extension KeyValueStore {
   /// Sets `key` to `value`.
+  ///
+  /// - Parameters:
+  ///   - lease: the key is deleted when this lease ends, unless it is put again before.
+  ///   - revision: the `modRevision` that the key must have, or zero if the key must not exist.
+  ///   - fence: a lock's ``KeyLock/fence``, which must hold.
+  /// - Throws: `lockLost` if the fence fails, and otherwise `revisionMismatch` if the key has another revision.
   @discardableResult
   public func put(
-    _ key: Key, _ value: [UInt8], wantsPrevious: Bool = false, options: WriteOptions = .standard
+    _ key: some KeyConvertible, _ value: some ValueConvertible, lease: LeaseID? = nil,
+    expecting revision: Revision = .unchecked, fence: Compare? = nil, wantsPrevious: Bool = false,
+    options: WriteOptions = .standard
   ) async throws(QuartetError) -> Reply<PutResult> {
-    try await put(key, Value(value), wantsPrevious: wantsPrevious, options: options)
-  }
-
-  /// The same with a value that need not be plain bytes.
-  @discardableResult
-  public func put(
-    _ key: Key, _ value: Value, wantsPrevious: Bool = false, options: WriteOptions = .standard
-  ) async throws(QuartetError) -> Reply<PutResult> {
-    let transaction = Transaction(success: [.put(key: key, value: value, wantsPrevious: wantsPrevious)])
+    let key: Key = key.asKey
+    var transaction = Transaction(success: [.put(key: key, value: value.asValue, wantsPrevious: wantsPrevious)])
+    if let lease { transaction.leases[key] = lease }
+    if revision != .unchecked {
+      transaction.compares.append(Compare(key: key, relation: .equal, target: .modRevision(revision)))
+    }
+    if let fence { transaction.add(fence: fence) }
     let reply = try await self.transaction(transaction, options: options)
+    guard reply.value.succeeded else {
+      if reply.value.hasFailed(fence) { throw .fenceFailed }
+      let message: String = "the key does not have the expected revision: read it again"
+      throw QuartetError(code: .revisionMismatch, outcome: .notApplied, message: message, node: reply.node)
+    }
     guard case .put(let previous)? = reply.value.responses.first else { throw .mismatch(reply) }
     return reply.map { _ in PutResult(previous: previous) }
   }
@@ -77,9 +88,9 @@ extension KeyValueStore {
   /// Deletes `key`; it is no error if there is none.
   @discardableResult
   public func delete(
-    _ key: Key, wantsPrevious: Bool = false, options: WriteOptions = .standard
+    _ key: some KeyConvertible, wantsPrevious: Bool = false, options: WriteOptions = .standard
   ) async throws(QuartetError) -> Reply<DeleteResult> {
-    try await delete(KeyRange(only: key), wantsPrevious: wantsPrevious, options: options)
+    try await delete(KeyRange(only: key.asKey), wantsPrevious: wantsPrevious, options: options)
   }
 
   /// Deletes every key of `range`, at most `Limits.rangeDeleteKeysMax` or none (`tooLarge`).
@@ -94,12 +105,21 @@ extension KeyValueStore {
   }
 
   /// Compares, then does one list of operations or the other, atomically.
+  /// - Throws: `tooLarge` with the outcome `applied` if a range without a limit has more rows than one answer holds.
   public func transaction(
     _ transaction: Transaction, options: WriteOptions = .standard
   ) async throws(QuartetError) -> Reply<TransactionResult> {
     let reply = try await write(.transaction(transaction), options: options)
     if let error = reply.value.transactionError(at: reply.origin.node) { throw error }
     guard case .transaction(let result) = reply.value else { throw .mismatch(reply) }
+    for case (.range(let query), .range(let found)) in zip(
+      result.succeeded ? transaction.success : transaction.failure, result.responses)
+    where found.more && query.limit == 0 && !query.countOnly {
+      throw QuartetError(
+        code: .tooLarge, outcome: .applied,
+        message: "a range of the transaction holds more than \(Limits.rangeKeysMax) keys: set a limit, or read it separately",
+        node: reply.node, revision: reply.revision)
+    }
     return reply.map { _ in result }
   }
 
@@ -116,23 +136,45 @@ extension KeyValueStore {
   }
 }
 
+extension Revision {
+  /// The default of `expecting:`, which checks nothing. It is not nil, because `row?.modRevision` would then turn the
+  /// check off for a key that does not exist yet.
+  public static var unchecked: Revision { Revision(.max) }
+}
+
+extension Transaction {
+  /// Adds a lock's fence. A failure then reads the lock's row, which tells a lost lock from another failed compare.
+  mutating func add(fence: Compare) {
+    compares.insert(fence, at: 0)
+    failure.insert(.range(RangeQuery(range: KeyRange(only: fence.key))), at: 0)
+  }
+}
+
+extension TransactionResult {
+  /// Whether the fence, as added by `add(fence:)`, is why the transaction failed.
+  func hasFailed(_ fence: Compare?) -> Bool {
+    guard let fence, case .range(let found)? = responses.first else { return false }
+    return !fence.holds(for: found.items.first)
+  }
+}
+
 // MARK: Linearizable reads
 
 extension KeyValueStore {
   /// The row of `key`, or nil; as of `revision`, or now (zero).
   public func get(
-    _ key: Key, asOf revision: Revision = .zero, options: ReadOptions = .standard
+    _ key: some KeyConvertible, asOf revision: Revision = .zero, options: ReadOptions = .standard
   ) async throws(QuartetError) -> Reply<KeyValue?> {
-    let query = RangeQuery(range: KeyRange(only: key), revision: revision, limit: 1)
-    return try await range(query, options: options).map { $0.items.first }
+    let query = RangeQuery(range: KeyRange(only: key.asKey), revision: revision, limit: 1)
+    return try await page(query, options: options).map { $0.items.first }
   }
 
   /// The rows of `keys` in their order, nil for each that has none: all as of one revision, `revision` or now (zero).
   public func get(
-    _ keys: [Key], asOf revision: Revision = .zero, options: ReadOptions = .standard
+    _ keys: [some KeyConvertible], asOf revision: Revision = .zero, options: ReadOptions = .standard
   ) async throws(QuartetError) -> Reply<[KeyValue?]> {
     let begun = Clock.now()
-    var gathering = RowGathering(keys, asOf: revision)
+    var gathering = RowGathering(keys.map(\.asKey), asOf: revision)
     while true {
       let reply = try await read(gathering.question, options: options.left(since: begun))
       guard case .range(let found) = reply.value, gathering.take(found, at: reply.revision) else { throw .mismatch(reply) }
@@ -140,9 +182,23 @@ extension KeyValueStore {
     }
   }
 
-  /// Rows of a range. At most `Limits.rangeKeysMax` keys and `Limits.rangeBytesMax` bytes in one
-  /// answer, so this is one page. ``allRows(in:keysOnly:options:)`` reads a whole range.
+  /// Reads a range at one revision. Without a limit, the result is whole. With one, it is a page of at most 10,000 keys
+  /// and 4 MiB, and `more` says whether keys are left.
+  /// - Throws: `tooLarge` if a range without a limit exceeds 100,000 keys or 64 MiB. Use
+  ///   ``allRows(in:keysOnly:options:)`` for such a range.
   public func range(
+    _ query: RangeQuery, options: ReadOptions = .standard
+  ) async throws(QuartetError) -> Reply<RangeResult> {
+    let begun = Clock.now()
+    var reply = try await page(query, options: options)
+    while let rest = try reply.value.rest(of: query, at: reply.revision) {
+      reply.value.append(try await page(rest, options: options.left(since: begun)).value)
+    }
+    return reply
+  }
+
+  /// Reads the rows of a range that fit into one answer.
+  package func page(
     _ query: RangeQuery, options: ReadOptions = .standard
   ) async throws(QuartetError) -> Reply<RangeResult> {
     let reply = try await read(.range(query), options: options)
@@ -160,9 +216,9 @@ extension KeyValueStore {
 
   /// Kept changes of `key` below `before` (zero: from the newest), newest first, at most `limit`.
   public func history(
-    _ key: Key, before: Revision = .zero, limit: Int = 100, options: ReadOptions = .standard
+    _ key: some KeyConvertible, before: Revision = .zero, limit: Int = 100, options: ReadOptions = .standard
   ) async throws(QuartetError) -> Reply<History> {
-    let reply = try await read(.history(key, before: before, limit: limit), options: options)
+    let reply = try await read(.history(key.asKey, before: before, limit: limit), options: options)
     guard case .history(let items, let more) = reply.value else { throw .mismatch(reply) }
     return reply.map { _ in History(items: items, more: more) }
   }
@@ -170,9 +226,9 @@ extension KeyValueStore {
   /// What became of a request that was sent with this id and ``WriteOptions/keepFor``, by whichever process. Any node
   /// answers. `notRemembered`: it was not applied up to now, or its memory has expired.
   public func outcome(
-    of request: Identifier, options: ReadOptions = .standard
+    of request: any IdempotencyKey, options: ReadOptions = .standard
   ) async throws(QuartetError) -> Reply<RememberedOutcome> {
-    let reply = try await read(.outcome(request), options: options)
+    let reply = try await read(.outcome(request.asIdentifier), options: options)
     guard case .outcome(let outcome) = reply.value else { throw .mismatch(reply) }
     return try reply.map { _ throws(QuartetError) in try RememberedOutcome(outcome, node: reply.origin.node) }
   }

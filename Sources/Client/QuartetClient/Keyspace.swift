@@ -56,15 +56,12 @@ public struct Keyspace: KeyValueStore {
       command, request: options.request, keepFor: options.keepFor, actor: options.actor,
       correlation: options.correlation, resending: options.resending == .once ? .once : .inSession)
     let call = Call(.write(keyspace: name, write), timeout: options.timeout)
+    do { try options.check(command, in: name) } catch { throw client.refusing(call, error) }
     do {
       try write.validate()
     } catch {
       throw client.refusing(call, QuartetError(error))
     }
-    if let problem = command.leaseProblem {
-      throw client.refusing(call, QuartetError(code: .invalidArgument, outcome: .notApplied, message: problem))
-    }
-    if !options.mayWriteReserved { warnIfReserved(command) }
     let reply = try await client.perform(call, mayBeRepeat: !options.request.isZero && !options.isNew)
     guard case .applied(let bytes, let logTime) = reply.body else {
       throw .malformed("the response type does not match the command", outcome: .unknown, node: reply.header.node)
@@ -82,16 +79,6 @@ public struct Keyspace: KeyValueStore {
     var origin = Origin(reply.header)
     origin.isOverTLS = usesTLS
     return origin
-  }
-}
-
-extension Keyspace {
-  private func warnIfReserved(_ command: CommandBody) {
-    guard let warnings = client.warnings, let prefix = ReservedPrefixes.first(writtenBy: command), Nation(name) != nil else { return }
-    warnings.warn(
-      .reservedPrefix,
-      "this program puts or deletes keys under '\(prefix)' in \(name), where patients' records or their indexes are stored. "
-        + "Keep your own keys under 'app/'. 'quartet kv revert' undoes a write")
   }
 }
 

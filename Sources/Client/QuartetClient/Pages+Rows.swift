@@ -55,7 +55,6 @@ extension KeyValueStore {
   /// ```
   ///
   /// - Parameter options: applies to each page.
-  @_disfavoredOverload
   public func allRows(prefix: String, keysOnly: Bool = false, options: ReadOptions = .standard)
     async throws(QuartetError) -> Pages<Self>.Rows
   {
@@ -67,7 +66,6 @@ extension KeyValueStore {
   /// ```swift
   /// let january = try await keyspace.allRows(in: KeyRange(start: "shift/2027-01", end: "shift/2027-02"))
   /// ```
-  @_disfavoredOverload
   public func allRows(in range: KeyRange, keysOnly: Bool = false, options: ReadOptions = .standard)
     async throws(QuartetError) -> Pages<Self>.Rows
   {
@@ -81,7 +79,6 @@ extension RevisionView {
   /// ```swift
   /// let before = try await keyspace.asOf(revision).allRows(prefix: "rota/")
   /// ```
-  @_disfavoredOverload
   public func allRows(prefix: String, keysOnly: Bool = false, options: ReadOptions = .standard)
     async throws(QuartetError) -> Pages<Store>.Rows
   {
@@ -93,7 +90,6 @@ extension RevisionView {
   /// ```swift
   /// let before = try await keyspace.asOf(revision).allRows(in: .all)
   /// ```
-  @_disfavoredOverload
   public func allRows(in range: KeyRange, keysOnly: Bool = false, options: ReadOptions = .standard)
     async throws(QuartetError) -> Pages<Store>.Rows
   {

@@ -61,7 +61,7 @@ public final class QuartetClient: Sendable {
   package let usesTLS: Bool
   let reporter: EventReporter?
   let locks = HeldLocks()
-  /// It is nil in Quartet's own programs, which write patients' records on purpose.
+  /// It is nil in Quartet's own programs.
   let warnings: UsageWarnings?
   /// Is told if an address leads to another node, in the cases where a command goes on without that node's answer.
   package let warnOfOtherNode: @Sendable (String) -> Void

@@ -48,7 +48,10 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
     public static let lockLost = Code("lockLost")
     /// The lock's body ran, but wrote the lock's own key, which freeing the lock has deleted. `revision` holds the value.
     public static let lockKeyWritten = Code("lockKeyWritten")
-    /// `delete(prefix:)` was given an empty prefix, or one under which patients' records are stored. Nothing was done.
+    /// The key of a `put` with `expecting:` has another revision. Nothing was done.
+    public static let revisionMismatch = Code("revisionMismatch")
+    /// The write reaches a prefix under which patients' records are stored, or `delete(prefix:)` was given an empty
+    /// one. Nothing was done.
     public static let reservedPrefix = Code("reservedPrefix")
     /// A node answered something that does not belong to the question.
     public static let malformedAnswer = Code("malformedAnswer")
@@ -145,6 +148,10 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
 
   package init(_ invalid: CommandInvalid) {
     self.init(code: invalid.isTooLarge ? .tooLarge : .invalidArgument, outcome: .notApplied, message: "\(invalid)")
+  }
+
+  static var fenceFailed: QuartetError {
+    QuartetError(code: .lockLost, outcome: .notApplied, message: "the lock is no longer held, so nothing was written")
   }
 
   static func malformed(_ what: String, outcome: Outcome, node: String) -> QuartetError {

@@ -9,7 +9,7 @@ public struct RevisionView<Store: KeyValueStore>: Sendable {
   public let store: Store
   public let revision: Revision
 
-  public func get(_ key: Key, options: ReadOptions = .standard) async throws(QuartetError) -> Reply<KeyValue?> {
+  public func get(_ key: some KeyConvertible, options: ReadOptions = .standard) async throws(QuartetError) -> Reply<KeyValue?> {
     try await store.get(key, asOf: revision, options: options)
   }
 
@@ -38,18 +38,18 @@ public struct StaleView<Store: KeyValueStore>: Sendable {
   public let bound: StaleBound
 
   public func get(
-    _ key: Key, asOf revision: Revision = .zero, options: ReadOptions = .standard
+    _ key: some KeyConvertible, asOf revision: Revision = .zero, options: ReadOptions = .standard
   ) async throws(QuartetError) -> StaleReply<KeyValue?> {
-    let query = RangeQuery(range: KeyRange(only: key), revision: revision, limit: 1)
-    return try await range(query, options: options).map { $0.items.first }
+    let query = RangeQuery(range: KeyRange(only: key.asKey), revision: revision, limit: 1)
+    return try await page(query, options: options).map { $0.items.first }
   }
 
   /// The rows of `keys` in their order, nil for each that has none, as one node knows them.
   public func get(
-    _ keys: [Key], asOf revision: Revision = .zero, options: ReadOptions = .standard
+    _ keys: [some KeyConvertible], asOf revision: Revision = .zero, options: ReadOptions = .standard
   ) async throws(QuartetError) -> StaleReply<[KeyValue?]> {
     let begun = Clock.now()
-    var gathering = RowGathering(keys, asOf: revision)
+    var gathering = RowGathering(keys.map(\.asKey), asOf: revision)
     var first: (origin: Origin, age: Interval, isLeast: Bool, at: Moment)?
     while true {
       let reply = try await store.readStale(gathering.question, within: bound, options: options.left(since: begun))
@@ -60,19 +60,37 @@ public struct StaleView<Store: KeyValueStore>: Sendable {
       let age = first.map { $0.age + (Clock.now() - $0.at) } ?? reply.age
       let oldest = first ?? (reply.origin, reply.age, reply.isAgeLeast, Clock.now())
       first = oldest
-      guard age <= bound.maxAge else {
-        throw QuartetError(
-          code: .tooStale, outcome: .notApplied, message: "the read took several requests, and the data was \(age) old when it finished",
-          node: reply.node)
-      }
+      try requireFresh(age, at: reply.node)
       if gathering.isComplete { 
         return StaleReply(gathering.rows, origin: oldest.origin, age: age, isAgeLeast: oldest.isLeast)
       }
     }
   }
 
+  /// Reads a range like ``KeyValueStore/range(_:options:)``.
   public func range(
     _ query: RangeQuery, options: ReadOptions = .standard
+  ) async throws(QuartetError) -> StaleReply<RangeResult> {
+    let begun = Clock.now()
+    var reply = try await page(query, options: options)
+    let (age, answered) = (reply.age, Clock.now())
+    while let rest = try reply.staleValue.rest(of: query, at: reply.revision) {
+      let view = StaleView(store: store, bound: StaleBound(maxAge: bound.maxAge, notBefore: reply.revision))
+      reply.staleValue.append(try await view.page(rest, options: options.left(since: begun)).staleValue)
+      reply.age = age + (Clock.now() - answered)
+      try requireFresh(reply.age, at: reply.node)
+    }
+    return reply
+  }
+
+  private func requireFresh(_ age: Interval, at node: String) throws(QuartetError) {
+    guard age > bound.maxAge else { return }
+    let message: String = "the read took several requests, and the data was \(age) old when it finished"
+    throw QuartetError(code: .tooStale, outcome: .notApplied, message: message, node: node)
+  }
+
+  private func page(
+    _ query: RangeQuery, options: ReadOptions
   ) async throws(QuartetError) -> StaleReply<RangeResult> {
     let reply = try await store.readStale(.range(query), within: bound, options: options)
     guard case .range(let result) = reply.staleValue else { throw .mismatch(reply) }
@@ -80,9 +98,9 @@ public struct StaleView<Store: KeyValueStore>: Sendable {
   }
 
   public func history(
-    _ key: Key, before: Revision = .zero, limit: Int = 100, options: ReadOptions = .standard
+    _ key: some KeyConvertible, before: Revision = .zero, limit: Int = 100, options: ReadOptions = .standard
   ) async throws(QuartetError) -> StaleReply<History> {
-    let query = ReadRequest.Query.history(key, before: before, limit: limit)
+    let query = ReadRequest.Query.history(key.asKey, before: before, limit: limit)
     let reply = try await store.readStale(query, within: bound, options: options)
     guard case .history(let items, let more) = reply.staleValue else { throw .mismatch(reply) }
     return reply.map { _ in History(items: items, more: more) }
@@ -91,9 +109,9 @@ public struct StaleView<Store: KeyValueStore>: Sendable {
   /// `notRemembered` from a stale view proves less than from ``KeyValueStore/outcome(of:options:)``: the write may
   /// have been applied since.
   public func outcome(
-    of request: Identifier, options: ReadOptions = .standard
+    of request: any IdempotencyKey, options: ReadOptions = .standard
   ) async throws(QuartetError) -> StaleReply<RememberedOutcome> {
-    let reply = try await store.readStale(.outcome(request), within: bound, options: options)
+    let reply = try await store.readStale(.outcome(request.asIdentifier), within: bound, options: options)
     guard case .outcome(let outcome) = reply.staleValue else { throw .mismatch(reply) }
     return try reply.map { _ throws(QuartetError) in try RememberedOutcome(outcome, node: reply.origin.node) }
   }
@@ -139,7 +157,7 @@ public struct Pages<Store: KeyValueStore>: AsyncSequence, Sendable {
       guard !isDone else { return nil }
       while true {
         if !query.reverse { query.range = walk.range }
-        var reply = try await store.range(query, options: options)
+        var reply = try await store.page(query, options: options)
         if query.revision == .zero { query.revision = reply.revision }
         if query.reverse {
           if reply.value.more, let last = reply.value.items.last { query.range.end = last.key } else { isDone = true }

@@ -4,7 +4,6 @@ import Synchronization
 /// Tells a service's developer of likely mistakes that a released call cannot refuse. Each kind is told once.
 final class UsageWarnings: Sendable {
   enum Kind: Sendable {
-    case reservedPrefix
     case lockOfData
   }
 

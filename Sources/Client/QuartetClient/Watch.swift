@@ -40,17 +40,16 @@ extension ChangeSource {
   /// Errors that are ``QuartetError/isRetryable`` are retried. Others are thrown, such as `compacted`, `unauthorised`,
   /// `clusterReplaced`, and `futureRevision` if the keyspace has not reached `revision`.
   ///
-  /// - Parameter revision: nil starts at the first iteration, with a read that throws if the cluster does not answer.
-  ///   To get the changes from the moment of the call, use `startWatch`.
-  public func watch(_ range: KeyRange, after revision: Revision? = nil, options: WatchOptions = WatchOptions())
-    -> Watch<Self>
+  /// - Parameter revision: that of a read, or the last ``WatchUpdate/through``. To watch from now, use `startWatch`.
+  public func watch(_ range: KeyRange, after revision: Revision, options: WatchOptions = WatchOptions()) -> Watch<Self>
   {
     Watch(source: self, range: range, start: revision, options: options)
   }
 
-  public func watch(_ key: Key, after revision: Revision? = nil, options: WatchOptions = WatchOptions()) -> Watch<Self>
+  public func watch(_ key: some KeyConvertible, after revision: Revision, options: WatchOptions = WatchOptions())
+    -> Watch<Self>
   {
-    watch(KeyRange(only: key), after: revision, options: options)
+    watch(KeyRange(only: key.asKey), after: revision, options: options)
   }
 
   /// Returns a watch that is established: it delivers every change that is made after this returns, however late you
@@ -63,11 +62,10 @@ extension ChangeSource {
   /// ```
   ///
   /// - Parameter revision: nil starts now.
-  @_disfavoredOverload
   public func startWatch(_ range: KeyRange, after revision: Revision? = nil, options: WatchOptions = WatchOptions())
     async throws(QuartetError) -> Watch<Self>
   {
-    var watch: Watch<Self> = watch(range, after: revision, options: options)
+    var watch = Watch(source: self, range: range, start: revision, options: options)
     watch.present = try await watch.readPresent()
     return watch
   }
@@ -77,23 +75,10 @@ extension ChangeSource {
   /// ```swift
   /// for try await update in try await keyspace.startWatch("on-call") { … }
   /// ```
-  @_disfavoredOverload
-  public func startWatch(_ key: Key, after revision: Revision? = nil, options: WatchOptions = WatchOptions())
-    async throws(QuartetError) -> Watch<Self>
-  {
-    try await startWatch(KeyRange(only: key), after: revision, options: options)
-  }
-
-  /// Returns an established watch of one key.
-  ///
-  /// ```swift
-  /// for try await update in try await keyspace.startWatch("on-call/\(station)") { … }
-  /// ```
-  @_disfavoredOverload
-  public func startWatch(_ key: String, after revision: Revision? = nil, options: WatchOptions = WatchOptions())
-    async throws(QuartetError) -> Watch<Self>
-  {
-    try await startWatch(Key(key), after: revision, options: options)
+  public func startWatch(
+    _ key: some KeyConvertible, after revision: Revision? = nil, options: WatchOptions = WatchOptions()
+  ) async throws(QuartetError) -> Watch<Self> {
+    try await startWatch(KeyRange(only: key.asKey), after: revision, options: options)
   }
 }
 
@@ -102,6 +87,7 @@ extension ChangeSource {
 public struct Watch<Source: ChangeSource>: AsyncSequence, Sendable {
   fileprivate let source: Source
   fileprivate let range: KeyRange
+  /// Nil if the watch starts at ``present``.
   fileprivate let start: Revision?
   fileprivate let options: WatchOptions
   /// Set if the watch was established before its first iteration.
@@ -141,7 +127,7 @@ public struct Watch<Source: ChangeSource>: AsyncSequence, Sendable {
 
     fileprivate init(_ watch: Watch) {
       self.watch = watch
-      isStartChecked = watch.start == nil || watch.present != nil || watch.options.followsEtcd
+      isStartChecked = watch.present != nil || watch.options.followsEtcd
     }
 
     public mutating func next() async throws(QuartetError) -> WatchUpdate? { try await next(isolation: #isolation) }
@@ -161,7 +147,7 @@ public struct Watch<Source: ChangeSource>: AsyncSequence, Sendable {
       let begun = Clock.now()
       if cursor == nil, let start = watch.start { cursor = cursor(after: start) }
       guard var position = cursor else {
-        let (origin, asked) = if let present = watch.present { present } else { try await watch.readPresent() }
+        guard let (origin, asked) = watch.present else { preconditionFailure("a watch has no start") }
         let first = cursor(after: origin.revision, vouched: asked)
         cursor = first
         return update([], first, origin)

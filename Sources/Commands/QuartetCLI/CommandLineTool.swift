@@ -1,4 +1,5 @@
 import Glibc
+import QuartetBase
 import QuartetJSON
 import QuartetNetwork
 import QuartetSystem
@@ -27,8 +28,11 @@ public enum CommandLineTool {
   }
 
   private static func carryOut(_ words: [String], _ engine: Engine, _ console: Console) -> ExitCode {
-    let isJSON = words.prefix { $0 != "--" }.contains("--json")
+    let isJSON = words.prefix { !$0.utf8.elementsEqual("--".utf8) }.contains { $0.utf8.elementsEqual("--json".utf8) }
     do {
+      guard !words.contains(where: CombiningMarks.areExcessive) else {
+        throw CommandFailure.usage("an argument \(CombiningMarks.problem)")
+      }
       switch try ArgumentParser(root: CommandTree.root).parse(words) {
       case .help(let path, let spec):
         console.write(HelpPage(path: path, spec: spec).text)
@@ -47,7 +51,15 @@ public enum CommandLineTool {
     }
   }
 
+  private static func isTypographicDash(_ scalar: Unicode.Scalar) -> Bool { scalar.properties.isDash && !scalar.isASCII }
+
   private static func perform(_ invocation: Invocation) throws -> ExitCode {
+    // A word processor turns `--prefix` into `–prefix`, which would pass for an argument, such as the end of a range.
+    for word in invocation.command.arguments.map(\.unicodeScalars) where word.first.map(isTypographicDash) == true {
+      let name = "--" + String(word.drop { $0.properties.isDash })
+      guard invocation.command.spec.allOptions.contains(where: { $0.name == name }) else { continue }
+      throw CommandFailure.usage("an argument begins with a typographic dash: write \(name) with two hyphens")
+    }
     invocation.adviseIfInterrupted()
     switch invocation.command.spec.action {
     case nil: preconditionFailure("the parser let through a command without an action")

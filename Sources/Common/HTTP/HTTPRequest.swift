@@ -76,13 +76,21 @@ public struct HTTPRequest: Sendable {
 
 /// Percent-encoding (RFC 3986 §2.1).
 public enum PercentEncoding {
-  /// Nil for a `%` without two hexadecimal digits, and for what is not UTF-8 once decoded.
+  /// Why decoding has failed, for an error message.
+  package static let problem: String = "is not percent-encoded UTF-8, or \(CombiningMarks.problem)"
+
+  /// Nil for a `%` without two hexadecimal digits, for what is not UTF-8 once decoded, and for too many combining marks
+  /// in a row.
   public static func decode(_ text: String, plusIsBlank: Bool = false) -> String? {
     let utf8: String.UTF8View = text.utf8
     return decode(utf8.span, 0..<utf8.count, plusIsBlank: plusIsBlank)
   }
 
   static func decode(_ text: Span<UInt8>, _ range: Range<Int>, plusIsBlank: Bool = false) -> String? {
+    unescape(text, range, plusIsBlank: plusIsBlank).flatMap { CombiningMarks.areExcessive(in: $0) ? nil : $0 }
+  }
+
+  private static func unescape(_ text: Span<UInt8>, _ range: Range<Int>, plusIsBlank: Bool) -> String? {
     guard range.contains(where: { text[$0] == UInt8(ascii: "%") || text[$0] == UInt8(ascii: "+") && plusIsBlank })
     else { return text.text(range) }
     var bytes: [UInt8] = []

@@ -157,7 +157,12 @@ func readFields(
     }
     while let first = value.first, isBlank(bytes[first]) { value = value.dropFirst() }
     while let last = value.last, isBlank(bytes[last]) { value = value.dropLast() }
-    headers.append(parsed: field(lowercaseASCII(bytes.text(name)), bytes, value))
+    let parsed = field(lowercaseASCII(bytes.text(name)), bytes, value)
+    guard !CombiningMarks.areExcessive(in: parsed.value) else {
+      throw HTTPRefusal(
+        .badRequest, "a header field has too many combining marks in a row", limit: CombiningMarks.runMax)
+    }
+    headers.append(parsed: parsed)
   }
   return headers
 }

@@ -1,3 +1,5 @@
+import QuartetBase
+
 /// Why a text was refused as JSON, and where. It never holds a byte of the text: that may be a patient's data.
 public struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
   public enum Reason: Hashable, Sendable, CustomStringConvertible {
@@ -24,6 +26,8 @@ public struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
     case badUTF8
     /// The object has a member of this name already. Readers differ in which one they take, so it is refused.
     case duplicateMember
+    /// A string has a run of combining marks that would be costly to compare.
+    case tooManyMarks
 
     public var description: String {
       switch self {
@@ -42,6 +46,7 @@ public struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
       case .controlCharacter: "the string has a control character that is not escaped"
       case .badUTF8: "the text is not UTF-8: save it as UTF-8"
       case .duplicateMember: "the object has two fields with the same name"
+      case .tooManyMarks: "the string \(CombiningMarks.problem)"
       }
     }
   }
@@ -87,6 +92,8 @@ public struct JSONLimits: Hashable, Sendable {
   public var depthMax: Int
   /// Values in the whole text, arrays and objects too. Bounds memory: two bytes of text can make a value of 32.
   public var valuesMax = Int.max
+  /// Whether the text is a caller's, so that long runs of combining marks are refused. Stored text may have them.
+  private(set) var isInput = false
 
   /// 16 MiB holds the largest bundle that a transaction's limits let through many times over; FHIR nests below 40 deep.
   public init(bytesMax: Int = 16 << 20, depthMax: Int = 128) {
@@ -100,5 +107,11 @@ public struct JSONLimits: Hashable, Sendable {
   }
 
   /// For a text that comes from outside. FHIR has about 25 bytes for each value, so 16 MiB of it fit.
-  package static let input = JSONLimits(valuesMax: 1_000_000)
+  package static let input = JSONLimits.input(valuesMax: 1_000_000)
+
+  package static func input(bytesMax: Int = 16 << 20, depthMax: Int = 128, valuesMax: Int) -> JSONLimits {
+    var limits = JSONLimits(bytesMax: bytesMax, depthMax: depthMax, valuesMax: valuesMax)
+    limits.isInput = true
+    return limits
+  }
 }

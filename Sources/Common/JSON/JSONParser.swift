@@ -1,3 +1,5 @@
+import QuartetBase
+
 extension JSONValue {
   /// Parses one JSON text, strictly by RFC 8259, and beyond it refuses duplicate member names, lone surrogates and a
   /// byte order mark. Total: whatever the bytes are, it returns a value or throws.
@@ -12,7 +14,7 @@ extension JSONValue {
   }
 
   /// Parses a file that a person may have saved, and that may therefore begin with a byte order mark.
-  package init(file bytes: [UInt8], limits: JSONLimits = JSONLimits()) throws(JSONError) {
+  package init(file bytes: [UInt8], limits: JSONLimits = .input) throws(JSONError) {
     try self.init(parsing: bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? Array(bytes.dropFirst(3)) : bytes, limits: limits)
   }
 
@@ -223,6 +225,7 @@ struct JSONParser {
     position += 1
     let result = String(decoding: unescaped, as: UTF8.self)
     scratch = unescaped
+    if limits.isInput, CombiningMarks.areExcessive(in: result) { throw error(.tooManyMarks, at: start) }
     return result
   }
 
@@ -247,6 +250,7 @@ struct JSONParser {
     guard let text = String(validating: slice, as: UTF8.self) else {
       throw error(.badUTF8, at: start + validPrefix(slice))
     }
+    if limits.isInput, CombiningMarks.areExcessive(in: text) { throw error(.tooManyMarks, at: start) }
     return text
   }
 

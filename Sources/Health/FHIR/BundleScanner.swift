@@ -122,7 +122,7 @@ public struct BundleScanner: Sendable {
     if let fault { throw fault }
     guard isOver else { throw depth == 0 && !isInText ? .notAnObject(line: line) : .endOfText(line: line) }
     do throws(JSONError) {
-      return try JSONValue(parsing: rest, limits: JSONLimits(bytesMax: bytesMax, valuesMax: JSONLimits.input.valuesMax))
+      return try JSONValue(parsing: rest, limits: .input(bytesMax: bytesMax, valuesMax: JSONLimits.input.valuesMax))
     } catch {
       guard !error.hasTooManyValues else { throw .tooLarge(line: line) }
       throw .malformed(line: error.line < entriesLine ? error.line : error.line + linesInEntries, error.reason)

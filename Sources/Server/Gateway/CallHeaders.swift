@@ -12,11 +12,13 @@ import QuartetClient
 /// - `X-Actor`: who asks, at most 255 bytes; kept with the change as asserted, not authenticated.
 /// - `X-Timeout-Ms`: how long the request may take.
 /// - `X-Max-Age-Ms`: how old the answer to a serializable range may be.
+/// - `X-Including-Reserved`: `true` allows a write under the prefixes of patients' records.
 struct CallHeaders: Hashable, Sendable {
   var request = Identifier.zero
   var keepFor = Interval.zero
   var correlation = Identifier.zero
   var principal = ""
+  var includingReserved = false
   var timeout: Interval
   var maxAge: Interval
 
@@ -33,6 +35,7 @@ struct CallHeaders: Hashable, Sendable {
       correlation = try Self.identifier("x-correlation-id", text)
     }
     principal = try Self.single("x-actor", headers) ?? ""
+    includingReserved = try Self.single("x-including-reserved", headers)?.lowercased() == "true"
     timeout =
       try Self.number("x-timeout-ms", headers, 1...limits.timeoutMax.milliseconds).map(Interval.milliseconds)
       ?? limits.timeout
@@ -44,23 +47,9 @@ struct CallHeaders: Hashable, Sendable {
   /// The request's or correlation's 128 bits. All zero stands for "none" in formats and is refused.
   static func identifier(_ name: String, _ text: String) throws(GatewayError) -> Identifier {
     guard (1...128).contains(text.utf8.count) else { throw .invalid("\(name) must have 1 to 128 characters") }
-    let identifier: Identifier
-    if let uuid = uuid(text) {
-      identifier = uuid
-    } else {
-      let digest = Digest(of: Array(text.utf8))
-      identifier = Identifier(high: digest.word0, low: digest.word1)
-    }
+    let identifier = Identifier(naming: text)
     guard !identifier.isZero else { throw .invalid("\(name) must not be the nil UUID") }
     return identifier
-  }
-
-  /// 32 hexadecimal digits, or 36 characters with hyphens where RFC 9562 has them. Other hyphens make another text.
-  private static func uuid(_ text: String) -> Identifier? {
-    let bytes = Array(text.utf8)
-    let hyphens = bytes.indices.filter { bytes[$0] == UInt8(ascii: "-") }
-    guard bytes.count == 32 && hyphens.isEmpty || bytes.count == 36 && hyphens == [8, 13, 18, 23] else { return nil }
-    return Identifier(text)
   }
 
   /// Two lines of one field would leave it open which was meant.

@@ -65,17 +65,7 @@ struct EtcdCalls: Sendable {
 
   func transaction(_ request: EtcdTransaction) async throws(GatewayError) -> JSONValue {
     let reply = try await transaction(request.transaction)
-    return try applied { () throws(GatewayError) in
-      let operations = reply.value.succeeded ? request.transaction.success : request.transaction.failure
-      for (operation, result) in zip(operations, reply.value.responses) {
-        // etcd's clients look for `more` only where they have set a limit.
-        guard case .range(let query) = operation, query.limit == 0, case .range(let found) = result, found.more else { continue }
-        throw GatewayError(
-          .invalidArgument, reason: "tooLarge",
-          "a range of the transaction holds more than \(Limits.rangeKeysMax) keys: set a limit, or read it separately")
-      }
-      return try EtcdAnswer.transaction(reply.value, reply.origin)
-    }
+    return try applied { () throws(GatewayError) in try EtcdAnswer.transaction(reply.value, reply.origin) }
   }
 
   func compact(_ request: EtcdCompaction) async throws(GatewayError) -> JSONValue {
@@ -141,7 +131,7 @@ struct EtcdCalls: Sendable {
       }
       return try await store.transaction(transaction, options: writeOptions)
     } catch {
-      if error.code == .tooLarge, let refusal = await fullLease(in: transaction) { throw refusal }
+      if error.code == .tooLarge, error.outcome != .applied, let refusal = await fullLease(in: transaction) { throw refusal }
       throw GatewayError(error)
     }
   }
@@ -155,6 +145,10 @@ struct EtcdCalls: Sendable {
     } catch {
       throw GatewayError(error)
     }
+    guard !headers.includingReserved else { return }
+    do { try body.refuseIfReserved(in: store.name, unless: "send 'X-Including-Reserved: true'") } catch {
+      throw GatewayError(error)
+    }
   }
 
   /// The gateway's own session carries each write, so within it a write is resent and happens once. Beyond it only the
@@ -162,7 +156,7 @@ struct EtcdCalls: Sendable {
   var writeOptions: WriteOptions {
     WriteOptions(
       request: headers.request, keepFor: headers.keepFor, actor: Actor(principal: headers.principal),
-      correlation: headers.correlation, timeout: deadline.remaining)
+      correlation: headers.correlation, timeout: deadline.remaining, includingReserved: headers.includingReserved)
   }
 
   /// An answer that cannot be written down does not undo its write.

@@ -29,6 +29,8 @@ public final class Gateway: Sendable {
   private let limits: GatewayLimits
   private let probe: StatusProbe
   private let admission: Admission
+  /// Lease renewals have their own places, so that other requests cannot make a lease end.
+  private let renewals: Admission
   private let syncs: Admission
   private let watches: Admission
   private let tls: (@Sendable () -> TLSState)?
@@ -103,6 +105,7 @@ public final class Gateway: Sendable {
     self.limits = limits
     probe = StatusProbe(patience: limits.aliveWithin, source: status)
     admission = Admission(requestsMax: limits.requestsMax, bytesMax: limits.bytesMax)
+    renewals = Admission(requestsMax: limits.requestsMax, bytesMax: limits.bytesMax / 4)
     syncs = Admission(requestsMax: limits.syncsMax, bytesMax: .max)
     watches = Admission(requestsMax: limits.watchesMax, bytesMax: limits.bytesMax)
   }
@@ -168,8 +171,11 @@ public final class Gateway: Sendable {
   private func answerFromStore(_ match: RouteMatch, _ exchange: Exchange, _ caller: Caller?, _ state: TLSState?) {
     guard state?.knowsRevocations ?? true else { return exchange.respond(.unknownRevocations()) }
     let name = Self.boundedShare(of: caller, state)?.name
-    guard let ticket = admission.enter(match.keyspace, for: name, bytes: exchange.request.body.count) else {
-      return exchange.respond(.overloaded("too many requests are under way; try again later"))
+    let isRenewal = match.route == .keepAlive
+    @Sendable func refuse(_ error: GatewayError) { exchange.respond(isRenewal ? error.ofRenewal : error) }
+    let places = isRenewal ? renewals : admission
+    guard let ticket = places.enter(match.keyspace, for: name, bytes: exchange.request.body.count) else {
+      return refuse(.overloaded("too many requests are under way; try again later"))
     }
     Task {
       do throws(GatewayError) {
@@ -179,7 +185,7 @@ public final class Gateway: Sendable {
         exchange.respond(response)
       } catch {
         ticket.leave()
-        exchange.respond(error)
+        refuse(error)
       }
     }
   }

@@ -59,6 +59,8 @@ extension GatewayError {
       face = EtcdFace(.alreadyExists)
     } else if error.code == .leaseNotFound {
       face = EtcdFace(.notFound, EtcdText.leaseNotFound)
+    } else if error.code == .reservedPrefix {
+      face = EtcdFace(.invalidArgument)
     } else if error.code == .malformedAnswer {
       face = EtcdFace(.internal)
     } else {

@@ -102,6 +102,12 @@ struct GatewayError: Error, Hashable, Sendable {
       allow: allow)
   }
 
+  /// The same error for a lease renewal. etcd never answers one with 429, and Patroni demotes its primary if it gets that.
+  /// After 503 it tries another node.
+  var ofRenewal: GatewayError {
+    code == .resourceExhausted ? GatewayError(.unavailable, reason: reason, explanation, outcome: outcome) : self
+  }
+
   /// The answer: `error`, `code` and `message` as etcd has them, the rest is ours. Up to etcd 3.5 `error` and `message` are the
   /// same text; from 3.6 on `message` is all there is.
   var response: HTTPResponse {

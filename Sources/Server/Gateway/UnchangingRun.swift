@@ -78,7 +78,8 @@ struct UnchangingRun {
       bytes += result.items.reduce(0) { $0 + $1.encodedBytes }
       // An oversized read is truncated, whereas an oversized transaction is refused. So if the result is too large or
       // incomplete, let the cluster run the transaction.
-      let wanted = query.countOnly ? 0 : min(result.count, query.limit > 0 ? query.limit : .max, Limits.rangeKeysMax)
+      let wanted =
+        query.countOnly ? 0 : min(result.count, query.limit > 0 ? min(query.limit, Limits.rangeKeysMax) : .max)
       guard bytes <= Limits.rangeBytesMax, result.items.count == wanted else { throw .changes }
       return .range(result)
     }
@@ -89,7 +90,7 @@ struct UnchangingRun {
     let isPast = query.revision > .zero
     if !isPast, let origin { query.revision = origin.revision }
     do {
-      let reply = try await store.range(query, options: ReadOptions(timeout: deadline.remaining))
+      let reply = try await store.page(query, options: ReadOptions(timeout: deadline.remaining))
       if !isPast, origin == nil { origin = reply.origin }
       return reply.value
     } catch {

@@ -153,7 +153,7 @@ extension RequestContext {
     var form = request
     form.query = String(decoding: text, as: UTF8.self)
     guard text.count <= Self.urlBytesMax, let items = form.queryItems else {
-      throw Problem.badRequest("the form must be percent-encoded UTF-8 of 8 KiB at most")
+      throw Problem.badRequest("the form exceeds 8 KiB, or \(PercentEncoding.problem)")
     }
     return try await search(type, try request.decodedQuery() + items)
   }

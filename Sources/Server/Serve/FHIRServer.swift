@@ -316,7 +316,7 @@ package final class FHIRServer: Sendable {
   private func answer(_ request: HTTPRequest, at route: ServeRoute, from hit: QueueCache.ValidatedQueue?) async throws
     -> HTTPResponse
   {
-    guard var path = request.pathSegments else { throw Problem.badRequest("the path is not percent-encoded UTF-8") }
+    guard var path = request.pathSegments else { throw Problem.badRequest("the path \(PercentEncoding.problem)") }
     if path.last == "" { path.removeLast() }
     // Serve metrics before the `Host` check. Scrapers may use any of the machine's addresses, and metrics hold no
     // patient data.

@@ -1,4 +1,4 @@
-package import QuartetBase
+import QuartetBase
 
 /// The key prefixes that the encounters use in each nation's keyspace, and that other applications must avoid.
 package enum ReservedPrefixes {
@@ -7,11 +7,6 @@ package enum ReservedPrefixes {
   package static let encrypted: [String] = (ofOperations + ["quartet"]).map { "\($0)/" }
   package static let all: [String] = encrypted + ["quartet-retention/"]
   private static let keys: [Key] = all.map { Key($0) }
-
-  /// Returns the prefixes under which any key of `ranges` lies.
-  package static func overlapping(_ ranges: [KeyRange]) -> [String] {
-    zip(all, keys).filter { _, prefix in ranges.contains { overlaps($0, prefix) } }.map(\.0)
-  }
 
   private static func overlaps(_ range: KeyRange, _ prefix: Key) -> Bool {
     !range.isEmpty && (range.start.bytes.starts(with: prefix.bytes) || range.contains(prefix))

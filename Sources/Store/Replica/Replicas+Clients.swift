@@ -72,7 +72,7 @@ extension Replicas {
       groups[slot].proposals.drop(connection: connection)
       groups[slot].reads.drop(connection: connection)
       groups[slot].completions.drop(connection: connection)
-      _ = groups[slot].admission.takeWaiting { $0.client.connection == connection }
+      groups[slot].admission.forget(connection: connection)
     }
   }
 

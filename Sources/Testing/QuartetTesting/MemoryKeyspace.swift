@@ -92,7 +92,7 @@ public final class MemoryKeyspace: ChangeSource {
   public func write(
     _ command: CommandBody, options: WriteOptions
   ) async throws(QuartetError) -> Reply<CommandResult> {
-    if let problem = command.leaseProblem { throw QuartetError(code: .invalidArgument, outcome: .notApplied, message: problem) }
+    try options.check(command, in: name)
     switch await fate(of: .write(command)) {
     case .normal: return try execute(command, options)
     case .refused: throw unavailable(.notApplied)

@@ -22,6 +22,8 @@ final class MachineClient {
   var nextTick = Moment.never
   /// Whom the nodes take it for. Without one, they run as without TLS.
   var caller: Caller?
+  /// The bytes a second that its link carries towards the nodes, and when it has carried all that it was given.
+  var uplink: (rate: Int, freeAt: Moment)?
   /// It takes the results instead of the world, for a test that makes the calls itself.
   var onFinish: ((UInt64, Result<ClientReply, CallFailure>) -> Void)?
 
@@ -36,6 +38,14 @@ final class MachineClient {
   }
 
   var deadline: Moment { machine.readDeadline() }
+
+  /// Returns when a request has crossed the uplink.
+  func departure(of request: ClientRequest, at now: Moment) -> Moment {
+    guard let (rate, freeAt) = uplink, case .propose(_, let command) = request.body else { return now }
+    let end: Moment = max(freeAt, now) + Interval(nanoseconds: Int64(command.count * 1_000_000_000 / rate))
+    uplink = (rate, end)
+    return end
+  }
 
   static func address(_ node: NodeID) -> String { "client-of-\(node.name)" }
 

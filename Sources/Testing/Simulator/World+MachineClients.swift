@@ -112,7 +112,8 @@ extension World {
         connection.isDead = true
       }
       guard let way = way(over: &connection, toNode: true) else { return connections[id] = connection }
-      connection.lastToNode = max(connection.lastToNode, now + way)
+      let departure = clients[position].machine?.departure(of: request, at: now) ?? now
+      connection.lastToNode = max(connection.lastToNode, departure + way)
       connections[id] = connection
       queue.schedule(.clientRequest(connection: id, request), at: connection.lastToNode)
       breakSometimes(id)

@@ -63,10 +63,28 @@ struct SharedClientTests {
 
   @Test("Heavy callers leave room in the bytes that may be in flight")
   func bytes() {
-    let gateway = Gateway(holding: ["first", "second"])
-    for heavy in ["first", "second"] { gateway.put(40, by: heavy, bytes: 1_000_000) }
+    let gateway = Gateway(holding: ["first", "second", "third"])
+    for heavy in ["first", "second", "third"] { gateway.put(40, by: heavy, bytes: 1_000_000) }
+    gateway.cluster.run(for: .milliseconds(500))
     #expect(gateway.areAnswered(gateway.put(3, by: "light", bytes: 1_000_000)))
-    #expect(gateway.cluster.machine.routes[0].bytesOut <= 2 * ClientMachine.bytesOutMax)
+    #expect(gateway.cluster.machine.routes[0].bytesOut < 8_000_000)
+  }
+
+  @Test("An idle client takes the largest transaction, and large writes never cause a small one's refusal")
+  func sizes() {
+    let gateway = Gateway(holding: [])
+    let value = Value([UInt8](repeating: 1, count: Limits.valueBytesMax - 1_024))
+    #expect(
+      gateway.areAnswered([
+        gateway.send(
+          Transaction(success: (0..<4).map { .put(key: Key("\($0)"), value: value, wantsPrevious: false) }), by: "own")
+      ]))
+    gateway.cluster.heldCallers = ["own"]
+    let large = gateway.put(300, by: "own", bytes: 1_000_000) + gateway.put(40, by: "own", bytes: 33_000)
+    gateway.cluster.run(for: .milliseconds(500))
+    gateway.cluster.heldCallers = []
+    #expect(gateway.cluster.failure(large[339])?.code == .overloaded)
+    #expect(gateway.areAnswered(gateway.put(10, by: "own", bytes: 20_000)))
   }
 
   @Test("A renewal passes the writes of its own service that wait for a place")

@@ -58,7 +58,9 @@ struct TransactTests {
 
   @Test("An unknown outcome invites a retry only with a key, and that retry applies nothing")
   func lostAnswer() async throws {
-    store.intercept { if case .write = $0 { .answerLost } else { .normal } }
+    store.intercept {
+      if case .write(.transaction(let sent)) = $0, !sent.success.isEmpty { .answerLost } else { .normal }
+    }
     let key = Identifier.random()
     let plain = await failure { try await store.update("count", as: Int.self) { ($0 ?? 0) + 1 } }
     let keyed = await failure { try await store.update("count", as: Int.self, request: key) { ($0 ?? 0) + 1 } }
@@ -130,7 +132,7 @@ struct TransactTests {
   @Test("A prefix is deleted only if it is neither empty nor reserved, or is meant")
   func prefixes() async throws {
     let watch = try await store.startWatch(prefix: "rota/")
-    for key in ["q/1", "rota/1", "rota/2"] { try await store.put(key, "") }
+    for key in ["q/1", "rota/1", "rota/2"] { try await store.put(key, "", options: .init(includingReserved: true)) }
     for prefix in ["", "q", "q/", "q/1", "r"] {
       #expect(await failure { try await store.delete(prefix: prefix) }?.code == .reservedPrefix)
     }
@@ -146,11 +148,10 @@ struct TransactTests {
       ReservedPrefixes.first(writtenBy: .transaction(Transaction(success: [.get(key: "r/1")], failure: [operation])))
     }
     #expect(found(.put(key: "q/1", value: "")) == "q/" && found(.delete(.all, wantsPrevious: false)) != nil)
-    #expect(
-      found(.put(key: "queue/1", value: "")) == nil && ReservedPrefixes.overlapping([KeyRange(prefix: "app/")]).isEmpty)
+    #expect(found(.put(key: "queue/1", value: "")) == nil && found(.delete(key: "app/1")) == nil)
     let lines = Mutex(0)
     let warnings = UsageWarnings { _ in lines.withLock { $0 += 1 } }
-    for _ in 0..<2 { warnings.warn(.reservedPrefix, "") }
+    for _ in 0..<2 { warnings.warn(.lockOfData, "") }
     #expect(lines.withLock { $0 } == 1)
   }
 

@@ -104,7 +104,7 @@ extension LabCluster {
     let key = Key("r/\(reference)")
     let body = String(decoding: try await keyspace.get(key).value?.value?.bytes ?? [], as: UTF8.self)
     guard body.contains(text) else { throw LabFailure("\(reference) has no such text") }
-    _ = try await keyspace.put(key, Array(body.replacing(text, with: other).utf8))
+    _ = try await keyspace.put(key, Array(body.replacing(text, with: other).utf8), options: .forging)
   }
 
   /// What a keyspace's leader suffers.

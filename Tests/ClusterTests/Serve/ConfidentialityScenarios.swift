@@ -280,7 +280,7 @@ extension ClusterScenarios {
     private func checkGateway(_ lab: LabCluster, _ credentials: [Credential]) async throws {
       try await lab.does("kv", "put", "q0", "zqrota")
       // This row is the last change under r/, so a watch that has delivered it has delivered all others.
-      try await lab.does("kv", "put", "r/last", "zqlast")
+      try await lab.does("kv", "put", "r/last", "zqlast", "--including-reserved")
       let rota = try #require(JSONValue.base64(Array("zqrota".utf8)).string)
       let ends = [rota, try #require(JSONValue.base64(Array("zqlast".utf8)).string), #""canceled":true"#]
       let node = try #require(lab.nodes.first { $0.name == "england-1" })

@@ -87,7 +87,8 @@ private final class Trial {
         }
         request.received(answers)
       case .commit(let nation, let transaction):
-        let reply = try await region.keyspace(nation).transaction(transaction)
+        let reply = try await region.keyspace(nation).transaction(
+          transaction, options: WriteOptions(includingReserved: true))
         request.committed(reply.value, at: reply.revision)
       }
     }

@@ -71,7 +71,7 @@ import Testing
     let open = ["encounter", "open", "--service", "wales/7A1AU"] + keys
     try await shift.json(
       words: ["encounter", "open", "--service", "england/X26", "--number", "9434765919", "--new"] + keys)
-    try await shift.nations[2].put("meta/index-keys", Array(seal.utf8))
+    try await shift.nations[2].put("meta/index-keys", seal, options: WriteOptions(includingReserved: true))
 
     let failure = try await shift.failure(words: open)
     #expect(failure.code == "wrong-index-keys" && failure.message.contains("the key fingerprint of 'wales'"))

@@ -21,28 +21,32 @@ struct PlainKeyTests {
     #expect(words.count > 100 && words.filter { word in ReservedPrefixes.all.contains { word.hasPrefix($0) } } == [])
   }
 
-  @Test("A write under a reserved prefix warns, and under --json every line of standard error is JSON")
-  func warnings() async throws {
+  @Test("A write under a reserved prefix needs its option, and under --json every line of standard error is JSON")
+  func reservedPrefixes() async throws {
     let node = try await Quartet.ephemeral()
     defer { node.stop() }
-    let directory = try TemporaryDirectory.make(prefix: "transaction")
-    let file = "\(directory)/transaction.json"
-    try LocalFiles.replace(file, with: Array(#"{"success":[{"put":"mine","value":""},{"put":"q/1","value":""}]}"#.utf8))
-    defer { try? LocalFiles.remove(directory) }
-    let cases: [(line: String, warnings: [String])] = [
-      ("kv put r/Patient/1 x", ["reserved-prefix"]), ("kv put rota/1 x", []), ("kv put r/1 x --keyspace system", []),
-      ("kv txn \(file)", ["reserved-prefix"]), ("kv delete r/Patient/1", ["reserved-prefix"]),
-      ("kv delete r/Patient/1", []), ("kv delete p s", ["reserved-prefix"]), ("cluster verify", []),
-      ("encounter show e-abcdefghijklmnopqrstuvwxyz", []),
+    let cases: [(line: String, error: String?)] = [
+      ("kv put r/Patient/1 x", "reservedPrefix"), ("kv put r/1 x --keyspace system", nil),
+      ("kv put r/Patient/1 x --including-reserved", nil), ("kv delete p s --plan", "reservedPrefix"),
+      ("kv delete p s --including-reserved", nil), ("cluster verify", nil),
+      ("kv delete work/ \u{2013}prefix", "usage"),
+      ("encounter show e-abcdefghijklmnopqrstuvwxyz", "not-found"),
     ]
-    for (line, warnings) in cases {
+    for (line, error) in cases {
       let words = line.split(separator: " ").map(String.init) + ["--json", "--cluster", node.address]
       let lines = try await run(words: words).errors.split(separator: "\n").map {
         try JSONValue(parsing: Array($0.utf8))
       }
-      #expect(lines.compactMap { $0["warning"]?.string } == warnings, "\(line)")
-      if line.hasPrefix("encounter") { #expect(lines.last?["error"] == "not-found" && lines.last?["code"] == 1) }
+      #expect(lines.allSatisfy { $0["warning"] == nil } && lines.last?["error"]?.string == error, "\(line)")
     }
+  }
+
+  @Test("A quoted word keeps every apostrophe, also under an accent, and an argument may not have 31 accents")
+  func hostileText() async throws {
+    #expect(Array(DevTour.quoted("a'\u{301}b").utf8) == Array("'a'\\''\u{301}b'".utf8))
+    #expect(DevTour.quoted("") == "''" && DevTour.quoted("a/b.c") == "a/b.c")
+    let refused = try await run(words: ["kv", "get", "a" + String(repeating: "\u{301}", count: 31)])
+    #expect(refused.exit == .usage && refused.errors.contains("combining marks"))
   }
 
   @Test(

@@ -72,7 +72,8 @@ import Testing
           let isDirectoryOfServices = option.name == "--slots" && path == ["encounter", "list"]
           let isAddresses = option.name == "--nodes" && path[0] == "cluster"
           #expect(
-            Self.free.contains(option.name) || isDirectoryOfServices || isAddresses || path == ["encounter", "take"],
+            Self.free.contains(option.name) || isDirectoryOfServices || isAddresses || path == ["encounter", "take"]
+              || option.name == "--request-id" && path[0] == "kv",
             "what does \(path) \(option.name) take?")
           continue
         }

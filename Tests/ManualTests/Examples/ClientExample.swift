@@ -5,7 +5,7 @@ struct Rota: Codable {
 }
 
 func firstSteps(nodes: [String], station: String) async throws -> Rota? {
-  let quartet = try QuartetClient(nodes: nodes)  // such as ["127.0.0.1:7400"]
+  let quartet = try QuartetClient(nodes: nodes)  // such as ["127.0.0.1:7400", "127.0.0.1:7420", "127.0.0.1:7440"]
   defer { quartet.close() }
   let wales = quartet.keyspace(.wales)
 

@@ -2,7 +2,7 @@ import QuartetEncounters
 
 /// Opens an encounter for an unknown caller, requests an ambulance, and returns the dispatch queue.
 func firstCall(nodes: [String]) async throws -> [QueueItem] {
-  let quartet = try QuartetClient(nodes: nodes)  // such as ["127.0.0.1:7400"]
+  let quartet = try QuartetClient(nodes: nodes)  // such as ["127.0.0.1:7400", "127.0.0.1:7420", "127.0.0.1:7440"]
   defer { quartet.close() }
   let store = EncounterStore(quartet, secrets: .development)  // for real patients, pass IndexKeys(file:)
   let agent = Agent(user: "555086689106", role: "call handler", organisation: "X26", software: "example 1")

@@ -6,3 +6,9 @@ func takeDesk(in wales: Keyspace) async throws {
   try await lease.renew()
   try await lease.revoke()
 }
+
+func publishTotal(_ total: Int, in wales: some ChangeSource) async throws {
+  try await wales.holdingLock("report/lock", timeToLive: .seconds(3), timeout: .seconds(30)) { lock in
+    _ = try await wales.put("report/total", json: total, fence: lock.fence)
+  }
+}

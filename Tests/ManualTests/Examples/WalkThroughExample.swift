@@ -68,22 +68,23 @@ extension CallCentre {
 
 struct PendingPrescription: Codable {
   var request: Identifier = .random()
-  var call: String
-  var number: String
+  var operation: IssuePrescription
 }
 
 extension CallCentre {
-  /// Returns the prescription's items. Call it again with the same file until it returns or is refused.
-  func prescribe(from file: URL) async throws -> [VersionedID] {
-    let pending = try JSONDecoder().decode(PendingPrescription.self, from: Data(contentsOf: file))
+  func writePrescription(for call: ResourceID, number: String, to file: URL) throws {
     let medicine = Coding(system: "https://dmd.nhs.uk", code: "322236009", display: "Paracetamol 500mg tablets")
     var item = R4.MedicationRequest(medicine, dosage: "one or two, up to four times a day")
     item.setQuantity(JSONNumber(32), unit: "tablet")
     item.setPrescriber("the duty doctor")
+    let issue = IssuePrescription(for: call, number: number, .electronic, [item], to: "FH542")
+    try JSONEncoder().encode(PendingPrescription(operation: issue)).write(to: file, options: .atomic)
+  }
 
-    let call = ResourceID(pending.call)!
-    let issue = IssuePrescription(for: call, number: pending.number, .electronic, [item], to: "FH542")
-    return try await run(issue, id: pending.request).resources.filter { $0.type == R4.MedicationRequest.type }
+  /// Returns the prescription's items. Call it again with the same file until it returns or is refused.
+  func prescribe(from file: URL) async throws -> [VersionedID] {
+    let pending = try JSONDecoder().decode(PendingPrescription.self, from: Data(contentsOf: file))
+    return try await run(pending.operation, id: pending.request).resources.filter { $0.type == "MedicationRequest" }
   }
 }
 
@@ -104,7 +105,7 @@ extension CallCentre {
 }
 
 func handleCall(nodes: [String], file: URL, show: @escaping @Sendable (String) -> Void) async throws -> [VersionedID] {
-  let quartet = try QuartetClient(nodes: nodes)  // such as ["127.0.0.1:7400", "127.0.0.1:7410"]
+  let quartet = try QuartetClient(nodes: nodes)  // such as ["127.0.0.1:7400", "127.0.0.1:7420", "127.0.0.1:7440"]
   defer { quartet.close() }
   let centre = CallCentre(quartet, show: show)
 
@@ -112,8 +113,7 @@ func handleCall(nodes: [String], file: URL, show: @escaping @Sendable (String) -
   try await centre.showSafety(of: call)
   try await centre.dispatch(for: call)
 
-  let pending = PendingPrescription(call: call.text, number: "24F5DA-A83008-7EFE6Z")
-  try JSONEncoder().encode(pending).write(to: file, options: .atomic)
+  try centre.writePrescription(for: call, number: "24F5DA-A83008-7EFE6Z", to: file)
   let items = try await centre.prescribe(from: file)
 
   try await centre.identify(call, as: PatientNumber("999 123 4004"))

@@ -344,6 +344,8 @@ import Testing
     #expect(repeated.code == 429)
     #expect(repeated.json["outcome"]?.string == "unknown")
     #expect(await gateway.get("/livez").code == 200)
+    #expect(await gateway.post("lease/keepalive", #"{"ID":"7"}"#).code == 200)
+    #expect(GatewayError.overloaded("").ofRenewal.response.status == .serviceUnavailable)
     release.finish()
     #expect(await first.code == 200)
     #expect(await gateway.post("kv/range", #"{"key":"Zm9v"}"#).code == 200)

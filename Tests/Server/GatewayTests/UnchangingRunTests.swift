@@ -73,8 +73,8 @@ import Testing
     }
     #expect(await revision("kv/deleterange", #"{"key":"Yw=="}"#) == "4")
     #expect(await revision("kv/put", #"{"key":"YQ==","ignore_lease":true}"#) == "5")
-    #expect(await revision("kv/deleterange", #"{"key":"YQ==","range_end":"AA==","prev_kv":true}"#) == "6")
-    #expect(await revision("kv/deleterange", #"{"key":"YQ==","range_end":"AA=="}"#) == "6")
+    #expect(await revision("kv/deleterange", #"{"key":"YQ==","range_end":"Zw==","prev_kv":true}"#) == "6")
+    #expect(await revision("kv/deleterange", #"{"key":"YQ==","range_end":"Zw=="}"#) == "6")
     #expect(await revision("kv/txn", Self.unchanging[4]) == "7")
     #expect(await revision("kv/range", #"{"key":"YQ=="}"#) == "7")
   }

@@ -137,7 +137,7 @@ struct LongRecordTests {
     #expect(try await page(linkWithoutCursor + ".2000000000").bundle.entries == [])
 
     // The only match comes after the first batch of index rows, and that batch contains a corrupt row.
-    try await keyspaces[0].put("ix/enc/visit/Observation/!", "null")
+    try await keyspaces[0].put("ix/enc/visit/Observation/!", "null", options: WriteOptions(includingReserved: true))
     let rare = try await page("Observation?encounter=visit&date=1811&_count=10").bundle
     #expect(rare.entries == ["Observation/o1211"] && rare["total"] == 1 && rare.text().contains("damaged"))
   }

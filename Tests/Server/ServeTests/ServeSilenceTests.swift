@@ -122,7 +122,8 @@ struct ServeSilenceTests {
     for nation in Nation.allCases { _ = try await nations.open(at: nation) }
     #expect(try await readiness() == "200 ready\n")
 
-    try await nations.keyspaces[.wales]?.put("meta/index-keys", "9434765919")
+    try await nations.keyspaces[.wales]?.put(
+      "meta/index-keys", "9434765919", options: WriteOptions(includingReserved: true))
     troubles.note(lackOfRoom: ["scotland": "the disks are full"])
     let text = try await readiness()
     #expect(text.hasPrefix("200 ready\noperations fail in 'scotland': the disks are full\n"))

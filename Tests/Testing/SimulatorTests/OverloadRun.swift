@@ -176,6 +176,39 @@ final class OverloadRun {
     while world.now < end { world.step() }
   }
 
+  /// One client offers twice what its link carries, and a small write every 250 ms beside it.
+  /// - Returns: the share of the link that the writes answered in time have used, and the small writes' failures.
+  func runOnSlowLink(for length: Interval) throws -> (share: Double, failures: [String], setting: String) {
+    let rate = [300_000, 1_000_000, 2_000_000][random.below(3)]
+    let size = [40_000, 100_000, 300_000][random.below(3)]
+    let large = Transaction(success: [
+      .put(key: "written", value: Value([UInt8](repeating: 7, count: size)), wantsPrevious: false)
+    ])
+    for node in world.nodes { node.timePerWork = Self.timePerWork / 10 }
+    world.clients[0].machine?.uplink = (rate, world.now)
+    var (offered, answered, failures) = (0, 0, [String]())
+    // The first timeout's worth of writes meets an empty queue, and would flatter the result.
+    let (begun, measured) = (world.now, world.now + .seconds(6))
+    var nextSmall = begun
+    while world.now < measured + length {
+      while Double(offered) < 2 * Double(rate) * (world.now - begun).seconds {
+        offered += size
+        send(large, by: isShared ? 1 + random.below(heavyCallers) : 0) { [unowned self] result in
+          if case .success = result, world.now >= measured { answered += size }
+        }
+      }
+      if world.now >= nextSmall {
+        nextSmall = world.now + .milliseconds(250)
+        send(Transaction(success: [Self.put("light")]), by: 0) {
+          if case .failure(let failure) = $0 { failures.append(failure.message) }
+        }
+      }
+      pass(.milliseconds(5))
+    }
+    if let violation = world.violation { Issue.record("\(violation)") }
+    return (Double(answered) / Double(rate) / length.seconds, failures, "\(size) bytes at \(rate) a second")
+  }
+
   /// The heavy callers offer `load` times what the leader can apply and read, whatever becomes of their earlier requests.
   func run(load: Int, for length: Interval) throws -> Tally {
     let granted = try perform(Transaction(.grant(timeToLive: .seconds(5))))

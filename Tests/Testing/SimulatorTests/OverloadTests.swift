@@ -23,4 +23,13 @@ struct OverloadTests {
     #expect(tally.heavyShare >= 0.5, context)
     #expect(run.heavyRead == nil || tally.heavyReadShare >= 0.5, context)
   }
+
+  @Test("At twice a link's capacity, the writes that are answered in time use four fifths of it", arguments: seeds)
+  func slowLink(seed: UInt64) throws {
+    let run = try OverloadRun(seed: seed)
+    let (share, failures, setting) = try run.runOnSlowLink(for: .seconds(12))
+    let context: Comment = "seed \(seed): \(setting), \(run.heavyCallers) callers, shared \(run.isShared)"
+    #expect(share >= 0.8, context)
+    #expect(failures == [], context)
+  }
 }

@@ -216,7 +216,8 @@ package struct TransactionReverter {
     let undisturbed = loaded.filter { !attempt.disturbedFamilies.contains($0.step.family) }
 
     for transaction in try RevertTransactionBuilder.transactions(for: undisturbed) {
-      let reply = try await feed.client.keyspace(keyspace).transaction(transaction)
+      let reply = try await feed.client.keyspace(keyspace).transaction(
+        transaction, options: WriteOptions(includingReserved: true))
       guard reply.value.succeeded else {
         try await postpone(batch, in: &attempt)
         return

@@ -31,55 +31,31 @@ extension Value {
 
 extension QuartetModel.Operation {
   /// A step of a transaction that sets `key` to the JSON of `content`.
-  @_disfavoredOverload
   public static func put(
-    key: String, json content: some Encodable, wantsPrevious: Bool = false
+    key: some KeyConvertible, json content: some Encodable, wantsPrevious: Bool = false
   ) throws(QuartetError) -> Self {
-    try .put(key: Key(key), json: content, wantsPrevious: wantsPrevious)
-  }
-
-  /// A step of a transaction that sets `key` to the JSON of `content`.
-  @_disfavoredOverload
-  public static func put(
-    key: Key, json content: some Encodable, wantsPrevious: Bool = false
-  ) throws(QuartetError) -> Self {
-    .put(key: key, value: try Value(json: content), wantsPrevious: wantsPrevious)
+    .put(key: key.asKey, value: try Value(json: content), wantsPrevious: wantsPrevious)
   }
 }
 
 extension KeyValueStore {
   /// Reads the JSON of `key`. The reply's value is nil if the key does not exist.
-  @_disfavoredOverload
-  public func get<Content: Decodable & Sendable>(_ key: Key, as type: Content.Type, options: ReadOptions = .standard)
-    async throws(QuartetError) -> Reply<Content?>
-  {
+  public func get<Content: Decodable & Sendable>(
+    _ key: some KeyConvertible, as type: Content.Type, options: ReadOptions = .standard
+  ) async throws(QuartetError) -> Reply<Content?> {
     try await get(key, options: options).map { row throws(QuartetError) in try row?.json(as: type) }
   }
 
-  /// Reads the JSON of `key`. The reply's value is nil if the key does not exist.
-  @_disfavoredOverload
-  public func get<Content: Decodable & Sendable>(_ key: String, as type: Content.Type, options: ReadOptions = .standard)
-    async throws(QuartetError) -> Reply<Content?>
-  {
-    try await get(Key(key), as: type, options: options)
-  }
-
-  /// Sets `key` to the JSON of `content`. With a lease, the key is deleted when the lease ends.
-  @discardableResult @_disfavoredOverload
+  /// Sets `key` to the JSON of `content`, like ``put(_:_:lease:expecting:fence:wantsPrevious:options:)``.
+  @discardableResult
   public nonisolated(nonsending) func put(
-    _ key: Key, json content: some Encodable, lease: LeaseID? = nil, wantsPrevious: Bool = false,
+    _ key: some KeyConvertible, json content: some Encodable, lease: LeaseID? = nil,
+    expecting revision: Revision = .unchecked, fence: Compare? = nil, wantsPrevious: Bool = false,
     options: WriteOptions = .standard
   ) async throws(QuartetError) -> Reply<PutResult> {
-    try await store(Value(json: content), at: key, lease: lease, wantsPrevious: wantsPrevious, options: options)
-  }
-
-  /// Sets `key` to the JSON of `content`. With a lease, the key is deleted when the lease ends.
-  @discardableResult @_disfavoredOverload
-  public nonisolated(nonsending) func put(
-    _ key: String, json content: some Encodable, lease: LeaseID? = nil, wantsPrevious: Bool = false,
-    options: WriteOptions = .standard
-  ) async throws(QuartetError) -> Reply<PutResult> {
-    try await store(Value(json: content), at: Key(key), lease: lease, wantsPrevious: wantsPrevious, options: options)
+    try await put(
+      key, Value(json: content), lease: lease, expecting: revision, fence: fence, wantsPrevious: wantsPrevious,
+      options: options)
   }
 }
 

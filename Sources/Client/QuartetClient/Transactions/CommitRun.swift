@@ -19,10 +19,11 @@ struct CommitRun: Sendable {
   private var conflicts: Int = 0
 
   init(
-    _ store: any KeyValueStore, idempotency: (key: Identifier, keepFor: Interval)?, fence: Compare?, timeout: Duration?
+    _ store: any KeyValueStore, request: (any IdempotencyKey)? = nil, keepFor: Duration? = nil, fence: Compare?,
+    timeout: Duration?
   ) {
     self.store = store
-    self.idempotency = idempotency
+    idempotency = request.map { ($0.asIdentifier, keepFor.map { Interval($0) } ?? $0.standardKeepFor) }
     self.fence = fence
     end = timeout.map { Clock.now() + Interval($0) }
   }
@@ -37,7 +38,9 @@ struct CommitRun: Sendable {
     if idempotency == nil {
       // A second call would run the closure on what the first may have written.
       error.isUnsafeToRetry = error.outcome != .notApplied
-    } else if error.outcome == .notApplied, !error.code.isFinal, error.code != .leaseNotFound {
+    } else if error.outcome == .notApplied, !error.code.isFinal,
+      ![.leaseNotFound, .reservedPrefix].contains(error.code)
+    {
       // An earlier call with this key may have been applied, or may still be on its way.
       error.outcome = .unknown
     }
@@ -47,10 +50,7 @@ struct CommitRun: Sendable {
   nonisolated(nonsending) mutating func run<Result: Sendable>(
     _ body: nonisolated(nonsending) (QuartetClient.TransactionDraft) async throws -> Result
   ) async throws -> Reply<QuartetClient.Once<Result>> {
-    if let idempotency, idempotency.key.isZero || idempotency.keepFor <= .zero {
-      let message: String = "an idempotency key must not be zero, and its keepFor must be greater than zero"
-      throw QuartetError(code: .invalidArgument, outcome: .notApplied, message: message)
-    }
+    try requireValidKey()
     if let earlier: Reply<QuartetClient.Once<Result>> = try await earlierCommit() { return earlier }
     while true {
       let (begun, draft) = (Clock.now(), QuartetClient.TransactionDraft(store, for: self))
@@ -90,15 +90,33 @@ struct CommitRun: Sendable {
     }
     if reply.value.succeeded { return reply.map { _ in } }
     attempt += 1
-    guard let fence, case .range(let found)? = reply.value.responses.first, !fence.holds(for: found.items.first) else {
-      return nil
-    }
-    throw QuartetError(
-      code: .lockLost, outcome: .notApplied, message: "the lock is no longer held, so nothing was written")
+    if reply.value.hasFailed(fence) { throw QuartetError.fenceFailed }
+    return nil
   }
 
+  /// Ties the idempotency key to the key of an `update`. The cluster refuses another body under a remembered id, so this
+  /// sends a transaction that names the key and changes nothing.
+  nonisolated(nonsending) func bind(to key: Key) async throws(QuartetError) {
+    try requireValidKey()
+    let naming = Transaction(compares: [Compare(key: key, relation: .equal, target: .version(0))], success: [])
+    let options = WriteOptions(request: id(of: .max), keepFor: idempotency?.keepFor, timeout: timeLeft)
+    do { _ = try await store.transaction(naming, options: options) } catch {
+      guard error.code == .requestReused else { throw failure(error) }
+      let message: String = "the idempotency key was used to update another key: give each update its own"
+      throw QuartetError(code: .requestReused, outcome: .notApplied, message: message, node: error.node)
+    }
+  }
+
+  private func requireValidKey() throws(QuartetError) {
+    guard let idempotency, idempotency.key.isZero || idempotency.keepFor <= .zero else { return }
+    let message: String = "an idempotency key must not be empty or zero, and its keepFor must be greater than zero"
+    throw QuartetError(code: .invalidArgument, outcome: .notApplied, message: message)
+  }
+
+  private var attemptID: Identifier { id(of: attempt) }
+
   /// The id keeps the start of the key, so that both sort by the minute in which the key was made.
-  private var attemptID: Identifier {
+  private func id(of attempt: UInt64) -> Identifier {
     guard let key = idempotency?.key else { return .zero }
     var hasher = SHA256()
     for number in [key.high, key.low, attempt] { hasher.update(number) }

@@ -1,4 +1,3 @@
-public import QuartetBase
 public import QuartetModel
 
 extension QuartetClient {
@@ -36,12 +35,12 @@ extension KeyValueStore {
   /// - Returns: the result of `body`, and the revision of the write.
   /// - Throws: the error of `body`, or a ``QuartetError``: `lockLost` if the fence fails, and `tooLarge` beyond 128 keys
   ///   read or written. An unknown outcome is not retryable, because a second call could apply the change twice.
-  @discardableResult @_disfavoredOverload
+  @discardableResult
   public nonisolated(nonsending) func transact<Result: Sendable>(
     fence: Compare? = nil, timeout: Duration? = nil,
     _ body: nonisolated(nonsending) (QuartetClient.TransactionDraft) async throws -> Result
   ) async throws -> Reply<Result> {
-    var run = CommitRun(self, idempotency: nil, fence: fence, timeout: timeout)
+    var run = CommitRun(self, fence: fence, timeout: timeout)
     return try await run.run(body).map { once in
       guard let result = once.result else { preconditionFailure("a call without a key was taken for a repeat") }
       return result
@@ -54,16 +53,16 @@ extension KeyValueStore {
   ///   - request: the idempotency key. Store it before the first call, and use it for nothing else: a different
   ///     closure under the same key is taken for a repeat. To learn what became of it, call this again:
   ///     ``outcome(of:options:)`` does not know it.
-  ///   - keepFor: for how long after the first attempt a repeat is recognised; at most 7 days.
+  ///   - keepFor: for how long after the first attempt a repeat is recognised, as in ``WriteOptions/keepFor``.
   ///   - fence: a lock's ``KeyLock/fence``, which must hold at the commit.
   ///   - timeout: limits all attempts together. If it is nil, each read and write has the client's timeout.
   ///   - body: reads and writes single keys. It may run several times, and throws to write nothing.
-  @discardableResult @_disfavoredOverload
+  @discardableResult
   public nonisolated(nonsending) func transact<Result: Sendable>(
-    request: Identifier, keepFor: Duration = .seconds(3_600), fence: Compare? = nil, timeout: Duration? = nil,
+    request: any IdempotencyKey, keepFor: Duration? = nil, fence: Compare? = nil, timeout: Duration? = nil,
     _ body: nonisolated(nonsending) (QuartetClient.TransactionDraft) async throws -> Result
   ) async throws -> Reply<QuartetClient.Once<Result>> {
-    var run = CommitRun(self, idempotency: (request, Interval(keepFor)), fence: fence, timeout: timeout)
+    var run = CommitRun(self, request: request, keepFor: keepFor, fence: fence, timeout: timeout)
     return try await run.run(body)
   }
 }

@@ -1,4 +1,4 @@
-public import QuartetBase
+import QuartetBase
 public import QuartetModel
 
 extension KeyValueStore {
@@ -10,29 +10,18 @@ extension KeyValueStore {
   /// ```
   ///
   /// - Parameters:
+  ///   - fence: a lock's ``KeyLock/fence``. The call throws `lockLost` unless it holds.
   ///   - timeout: limits all attempts together. If it is nil, each read and write has the client's timeout.
   ///   - change: gets the row, or nil if there is none. It returns the new value, or nil to delete the key. It throws
   ///     to leave the key as it is. A leased key keeps its lease, which must be the caller's.
   /// - Returns: the new value, and the revision of the write.
   /// - Throws: the error of `change`, or a ``QuartetError``. An unknown outcome is not retryable, because a second
   ///   call could apply the change twice. The form with `request:` makes a retry safe.
-  @discardableResult @_disfavoredOverload
+  @discardableResult
   public nonisolated(nonsending) func update(
-    _ key: Key, timeout: Duration? = nil, _ change: (KeyValue?) throws -> Value?
+    _ key: some KeyConvertible, fence: Compare? = nil, timeout: Duration? = nil, _ change: (KeyValue?) throws -> Value?
   ) async throws -> Reply<Value?> {
-    try await transact(timeout: timeout) { try await $0.update(key, change) }
-  }
-
-  /// Reads a key, and writes what `change` makes of it. It starts again if another writer was first.
-  ///
-  /// ```swift
-  /// try await keyspace.update("notice/\(station)") { $0?.value ?? "none" }
-  /// ```
-  @discardableResult @_disfavoredOverload
-  public nonisolated(nonsending) func update(
-    _ key: String, timeout: Duration? = nil, _ change: (KeyValue?) throws -> Value?
-  ) async throws -> Reply<Value?> {
-    try await update(Key(key), timeout: timeout, change)
+    try await transact(fence: fence, timeout: timeout) { try await $0.update(key.asKey, change) }
   }
 
   /// Reads a key as JSON, and writes what `change` makes of it. It starts again if another writer was first.
@@ -40,115 +29,36 @@ extension KeyValueStore {
   /// ```swift
   /// let count = try await keyspace.update("count", as: Int.self) { ($0 ?? 0) + 1 }.value
   /// ```
-  @discardableResult @_disfavoredOverload
+  @discardableResult
   public nonisolated(nonsending) func update<Content: Codable & Sendable>(
-    _ key: Key, as type: Content.Type, timeout: Duration? = nil, _ change: (Content?) throws -> Content
-  ) async throws -> Reply<Content> {
-    try await transact(timeout: timeout) { try await $0.update(key, as: type, change) }
-  }
-
-  /// Reads a key as JSON, and writes what `change` makes of it. It starts again if another writer was first.
-  ///
-  /// ```swift
-  /// try await keyspace.update("count/\(station)", as: Int.self) { ($0 ?? 0) + 1 }
-  /// ```
-  @discardableResult @_disfavoredOverload
-  public nonisolated(nonsending) func update<Content: Codable & Sendable>(
-    _ key: String, as type: Content.Type, timeout: Duration? = nil, _ change: (Content?) throws -> Content
-  ) async throws -> Reply<Content> {
-    try await update(Key(key), as: type, timeout: timeout, change)
-  }
-}
-
-// MARK: With a fence
-
-extension KeyValueStore {
-  /// Changes one key, and throws `lockLost` unless the fence holds.
-  @discardableResult @_disfavoredOverload
-  public nonisolated(nonsending) func update(
-    _ key: Key, fence: Compare, timeout: Duration? = nil,
-    _ change: (KeyValue?) throws -> Value?
-  ) async throws -> Reply<Value?> {
-    try await transact(fence: fence, timeout: timeout) { try await $0.update(key, change) }
-  }
-
-  /// Changes one key, and throws `lockLost` unless the fence holds.
-  @discardableResult @_disfavoredOverload
-  public nonisolated(nonsending) func update(
-    _ key: String, fence: Compare, timeout: Duration? = nil,
-    _ change: (KeyValue?) throws -> Value?
-  ) async throws -> Reply<Value?> {
-    try await transact(fence: fence, timeout: timeout) { try await $0.update(Key(key), change) }
-  }
-
-  /// Changes one key as JSON, and throws `lockLost` unless the fence holds.
-  @discardableResult @_disfavoredOverload
-  public nonisolated(nonsending) func update<Content: Codable & Sendable>(
-    _ key: Key, as type: Content.Type, fence: Compare, timeout: Duration? = nil,
+    _ key: some KeyConvertible, as type: Content.Type, fence: Compare? = nil, timeout: Duration? = nil,
     _ change: (Content?) throws -> Content
   ) async throws -> Reply<Content> {
-    try await transact(fence: fence, timeout: timeout) { try await $0.update(key, as: type, change) }
-  }
-
-  /// Changes one key as JSON, and throws `lockLost` unless the fence holds.
-  @discardableResult @_disfavoredOverload
-  public nonisolated(nonsending) func update<Content: Codable & Sendable>(
-    _ key: String, as type: Content.Type, fence: Compare, timeout: Duration? = nil,
-    _ change: (Content?) throws -> Content
-  ) async throws -> Reply<Content> {
-    try await transact(fence: fence, timeout: timeout) { try await $0.update(Key(key), as: type, change) }
-  }
-}
-
-// MARK: With an idempotency key
-
-extension KeyValueStore {
-  /// Changes one key, once for each `request`, like ``transact(request:keepFor:fence:timeout:_:)``.
-  @discardableResult @_disfavoredOverload
-  public nonisolated(nonsending) func update(
-    _ key: Key, request: Identifier, keepFor: Duration = .seconds(3_600), fence: Compare? = nil,
-    timeout: Duration? = nil,
-    _ change: (KeyValue?) throws -> Value?
-  ) async throws -> Reply<QuartetClient.Once<Value?>> {
-    try await transact(request: request, keepFor: keepFor, fence: fence, timeout: timeout) {
-      try await $0.update(key, change)
-    }
+    try await transact(fence: fence, timeout: timeout) { try await $0.update(key.asKey, as: type, change) }
   }
 
   /// Changes one key, once for each `request`, like ``transact(request:keepFor:fence:timeout:_:)``.
-  @discardableResult @_disfavoredOverload
+  /// - Throws: `requestReused` if `request` was used to update another key.
+  @discardableResult
   public nonisolated(nonsending) func update(
-    _ key: String, request: Identifier, keepFor: Duration = .seconds(3_600), fence: Compare? = nil,
-    timeout: Duration? = nil,
-    _ change: (KeyValue?) throws -> Value?
+    _ key: some KeyConvertible, request: any IdempotencyKey, keepFor: Duration? = nil, fence: Compare? = nil,
+    timeout: Duration? = nil, _ change: (KeyValue?) throws -> Value?
   ) async throws -> Reply<QuartetClient.Once<Value?>> {
-    try await transact(request: request, keepFor: keepFor, fence: fence, timeout: timeout) {
-      try await $0.update(Key(key), change)
-    }
+    var run = CommitRun(self, request: request, keepFor: keepFor, fence: fence, timeout: timeout)
+    try await run.bind(to: key.asKey)
+    return try await run.run { try await $0.update(key.asKey, change) }
   }
 
   /// Changes one key as JSON, once for each `request`, like ``transact(request:keepFor:fence:timeout:_:)``.
-  @discardableResult @_disfavoredOverload
+  /// - Throws: `requestReused` if `request` was used to update another key.
+  @discardableResult
   public nonisolated(nonsending) func update<Content: Codable & Sendable>(
-    _ key: Key, as type: Content.Type, request: Identifier, keepFor: Duration = .seconds(3_600), fence: Compare? = nil,
-    timeout: Duration? = nil,
-    _ change: (Content?) throws -> Content
+    _ key: some KeyConvertible, as type: Content.Type, request: any IdempotencyKey, keepFor: Duration? = nil,
+    fence: Compare? = nil, timeout: Duration? = nil, _ change: (Content?) throws -> Content
   ) async throws -> Reply<QuartetClient.Once<Content>> {
-    try await transact(request: request, keepFor: keepFor, fence: fence, timeout: timeout) {
-      try await $0.update(key, as: type, change)
-    }
-  }
-
-  /// Changes one key as JSON, once for each `request`, like ``transact(request:keepFor:fence:timeout:_:)``.
-  @discardableResult @_disfavoredOverload
-  public nonisolated(nonsending) func update<Content: Codable & Sendable>(
-    _ key: String, as type: Content.Type, request: Identifier, keepFor: Duration = .seconds(3_600),
-    fence: Compare? = nil, timeout: Duration? = nil,
-    _ change: (Content?) throws -> Content
-  ) async throws -> Reply<QuartetClient.Once<Content>> {
-    try await transact(request: request, keepFor: keepFor, fence: fence, timeout: timeout) {
-      try await $0.update(Key(key), as: type, change)
-    }
+    var run = CommitRun(self, request: request, keepFor: keepFor, fence: fence, timeout: timeout)
+    try await run.bind(to: key.asKey)
+    return try await run.run { try await $0.update(key.asKey, as: type, change) }
   }
 }
 

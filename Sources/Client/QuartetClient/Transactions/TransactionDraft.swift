@@ -1,4 +1,4 @@
-public import QuartetBase
+import QuartetBase
 public import QuartetModel
 
 extension QuartetClient {
@@ -30,16 +30,19 @@ extension QuartetClient {
     }
 
     /// Reads the values of `keys` in one request, and returns them in the order given. A key that does not exist has nil.
-    public nonisolated(nonsending) func get(_ keys: [Key]) async throws(QuartetError) -> [Value?] {
+    public nonisolated(nonsending) func get(_ keys: [some KeyConvertible]) async throws(QuartetError) -> [Value?] {
+      let keys: [Key] = keys.map(\.asKey)
       try await fetch(keys.filter { writes[$0] == nil })
       return keys.map { key in if let write = writes[key] { write.value } else { rows[key]??.value } }
     }
 
     /// Reads the value of `key`, or nil if it does not exist.
-    public nonisolated(nonsending) func get(_ key: Key) async throws(QuartetError) -> Value? { try await get([key])[0] }
+    public nonisolated(nonsending) func get(_ key: some KeyConvertible) async throws(QuartetError) -> Value? {
+      try await get([key])[0]
+    }
 
     /// Reads the JSON of `key`, or nil if it does not exist.
-    public nonisolated(nonsending) func get<Content: Decodable>(_ key: Key, as type: Content.Type)
+    public nonisolated(nonsending) func get<Content: Decodable>(_ key: some KeyConvertible, as type: Content.Type)
       async throws(QuartetError) -> Content?
     {
       try await get(key)?.json(as: type)
@@ -47,18 +50,21 @@ extension QuartetClient {
 
     /// Sets `key` to `value`. With a lease, the key is deleted when the lease ends. A key that the closure has read keeps
     /// its lease, unless the closure has deleted it since.
-    public func put(_ key: Key, _ value: Value, lease: LeaseID? = nil) {
+    public func put(_ key: some KeyConvertible, _ value: some ValueConvertible, lease: LeaseID? = nil) {
+      let key: Key = key.asKey
       let kept: LeaseID? = if let write = writes[key] { write.lease } else { rows[key]??.lease }
-      writes[key] = (value, lease ?? kept)
+      writes[key] = (value.asValue, lease ?? kept)
     }
 
     /// Sets `key` to the JSON of `content`. With a lease, the key is deleted when the lease ends.
-    public func put(_ key: Key, json content: some Encodable, lease: LeaseID? = nil) throws(QuartetError) {
+    public func put(_ key: some KeyConvertible, json content: some Encodable, lease: LeaseID? = nil)
+      throws(QuartetError)
+    {
       put(key, try Value(json: content), lease: lease)
     }
 
     /// Deletes `key`. It is no error if the key does not exist.
-    public func delete(_ key: Key) { writes[key] = (nil, nil) }
+    public func delete(_ key: some KeyConvertible) { writes[key.asKey] = (nil, nil) }
 
     /// Returns the row as it is at the snapshot, whatever the closure has written.
     nonisolated(nonsending) func storedRow(_ key: Key) async throws(QuartetError) -> KeyValue? {
@@ -84,78 +90,33 @@ extension QuartetClient {
 
     /// Returns the transaction that makes the writes if the fence holds and no row that was read has changed.
     func transaction(fence: Compare?) throws(QuartetError) -> Transaction {
-      var compares: [Compare] = fence.map { [$0] } ?? []
+      var compares: [Compare] = []
       for (key, row) in rows.sorted(by: { $0.key < $1.key }) {
         compares.append(Compare(key: key, relation: .equal, target: .modRevision(row?.modRevision ?? .zero)))
       }
       let limit: Int = Limits.transactionOperationsMax
-      guard compares.count <= limit, writes.count <= limit else {
+      var transaction = Transaction(compares: compares, success: [])
+      if let fence { transaction.add(fence: fence) }
+      guard transaction.compares.count <= limit, writes.count <= limit else {
         throw QuartetError(
           code: .tooLarge, outcome: .notApplied,
-          message: "the closure needs \(compares.count) compares, one for each key read and for a fence, and "
+          message:
+            "the closure needs \(transaction.compares.count) compares, one for each key read and for a fence, and "
             + "\(writes.count) writes. A transaction allows \(limit) of each: divide the work")
       }
-      var transaction = Transaction(compares: compares, success: [])
       for (key, write) in writes.sorted(by: { $0.key < $1.key }) {
         transaction.success.append(
           write.value.map { .put(key: key, value: $0, wantsPrevious: false) }
             ?? .delete(KeyRange(only: key), wantsPrevious: false))
         transaction.leases[key] = write.lease
       }
-      // The fence's row tells a lost lock from a conflict.
-      if let fence { transaction.failure = [.range(RangeQuery(range: KeyRange(only: fence.key)))] }
       // The random limit changes nothing, but makes this attempt's bytes differ from those of any other call. So of two
       // calls that send the same writes under one id, only one is told that it has applied them.
-      if attempt.hasKey, let key = compares.first?.key ?? writes.keys.min() {
+      if attempt.hasKey, let key = transaction.compares.first?.key ?? writes.keys.min() {
         let mark = RangeQuery(range: KeyRange(only: key), limit: Int.random(in: 1..<1 << 30), countOnly: true)
         transaction.failure.append(.range(mark))
       }
       return transaction
     }
   }
-}
-
-/// The same calls with text for keys and values.
-extension QuartetClient.TransactionDraft {
-  /// Reads the values of `keys` in one request, and returns them in the order given.
-  @_disfavoredOverload
-  public nonisolated(nonsending) func get(_ keys: [String]) async throws(QuartetError) -> [Value?] {
-    try await get(keys.map { Key($0) })
-  }
-
-  /// Reads the value of `key`, or nil if it does not exist.
-  @_disfavoredOverload
-  public nonisolated(nonsending) func get(_ key: String) async throws(QuartetError) -> Value? {
-    try await get(Key(key))
-  }
-
-  /// Reads the JSON of `key`, or nil if it does not exist.
-  @_disfavoredOverload
-  public nonisolated(nonsending) func get<Content: Decodable>(_ key: String, as type: Content.Type)
-    async throws(QuartetError) -> Content?
-  {
-    try await get(Key(key), as: type)
-  }
-
-  /// Sets `key` to the UTF-8 of `value`.
-  @_disfavoredOverload
-  public func put(_ key: String, _ value: String, lease: LeaseID? = nil) { put(Key(key), Value(value), lease: lease) }
-
-  /// Sets `key` to the UTF-8 of `value`.
-  @_disfavoredOverload
-  public func put(_ key: Key, _ value: String, lease: LeaseID? = nil) { put(key, Value(value), lease: lease) }
-
-  /// Sets `key` to `value`.
-  @_disfavoredOverload
-  public func put(_ key: String, _ value: Value, lease: LeaseID? = nil) { put(Key(key), value, lease: lease) }
-
-  /// Sets `key` to the JSON of `content`.
-  @_disfavoredOverload
-  public func put(_ key: String, json content: some Encodable, lease: LeaseID? = nil) throws(QuartetError) {
-    try put(Key(key), json: content, lease: lease)
-  }
-
-  /// Deletes `key`. It is no error if the key does not exist.
-  @_disfavoredOverload
-  public func delete(_ key: String) { delete(Key(key)) }
 }

@@ -66,7 +66,11 @@ struct DevTour {
 
   /// Quotes `text`, if necessary, so that a shell reads it as one word.
   static func quoted(_ text: String) -> String {
-    guard !text.allSatisfy({ $0.isLetter || $0.isNumber || "/._-".contains($0) }) else { return text }
-    return "'" + text.split(separator: "'", omittingEmptySubsequences: false).joined(separator: #"'\''"#) + "'"
+    // A `Character` would hide an apostrophe under an accent.
+    let isPlain = text.unicodeScalars.allSatisfy {
+      $0.properties.isAlphabetic || ("0"..."9").contains($0) || "/._-".unicodeScalars.contains($0)
+    }
+    guard !isPlain || text.isEmpty else { return text }
+    return "'" + text.unicodeScalars.map { $0 == "'" ? #"'\''"# : String($0) }.joined() + "'"
   }
 }

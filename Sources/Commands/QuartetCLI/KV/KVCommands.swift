@@ -14,7 +14,7 @@ enum KVCommands {
       which come from one node and need no quorum.
 
       Patients' records share the nations' keyspaces, so keep your own keys away from these prefixes: \
-      \(ReservedPrefixes.all.joined(separator: " ")). A write under one of them gives a warning.
+      \(ReservedPrefixes.all.joined(separator: " ")). A write under one of them needs --including-reserved.
       """,
     examples: [
       .init("quartet kv put rota/bangor --file rota.json --keyspace wales", "Write a file's bytes as they are."),
@@ -37,13 +37,13 @@ enum KVCommands {
     ] + base
   private static let writing =
     [
+      OptionSpec("--request-id", "ID", "Idempotency key: a UUID or any text. Retries with it take effect once."),
       OptionSpec(
-        "--request-id", "ID",
-        "Idempotency key, 32 hexadecimal digits. Retries with it take effect once.", .identifier),
-      OptionSpec(
-        "--keep-for", "TIME", "How long the outcome of --request-id is kept. Default 1h, at most 7d.",
+        "--keep-for", "TIME", "How long the outcome of --request-id is kept. Default 96h, at most 7d.",
         .duration),
     ] + base
+  private static let includingReserved = OptionSpec(
+    "--including-reserved", nil, "Allow a write under the prefixes of patients' records, as for a repair.")
   static let forms = [
     OptionSpec("--hex", nil, "Print values in hexadecimal."),
     OptionSpec("--base64", nil, "Print values in Base64."),
@@ -110,11 +110,11 @@ enum KVCommands {
     discussion: """
       Works for requests sent with --request-id (or X-Request-ID over HTTP), from any node, even if the sender is \
       gone. Exit code 1 means that the request was refused and changed nothing, or that the cluster has no record of \
-      it. A request has no record if it has not been applied yet, or if its idempotency key has expired.
+      it. A request has no record if it has not been applied yet, or if its idempotency key has expired. \
+      Swift's transact and update leave no record under their key: call them again instead.
       """,
-    arguments: [ArgumentSpec("REQUEST-ID", "The request's idempotency key.", .one, .identifier)], options: reading,
-    examples: [.init("quartet kv outcome 8f14e45f-ceea-467f-a0d6-6f1a2b3c4d5e",
-      "Show whether the request was applied, and at which revision.")],
+    arguments: [ArgumentSpec("REQUEST-ID", "The request's idempotency key.")], options: reading,
+    examples: [.init("quartet kv outcome order-17", "Show whether the request was applied, and at which revision.")],
     action: .asynchronous { try await KVReads(invocation: $0).outcome() })
 
   private static let put = CommandSpec(
@@ -129,15 +129,13 @@ enum KVCommands {
       OptionSpec("--prev", nil, "Print the previous value, byte for byte."),
       OptionSpec("--hex", nil, "Print the previous value in hexadecimal."),
       OptionSpec("--base64", nil, "Print the previous value in Base64."),
-      hexKeys,
+      hexKeys, includingReserved,
     ] + writing,
     examples: [
       .init("quartet kv put greeting hello", "Store a text value."),
       .init("quartet kv put rota/bangor --file rota.json --keyspace wales", "Store a file's contents."),
       .init("date | quartet kv put now -", "Store what is read from standard input."),
-      .init(
-        "quartet kv put desk/7 open --request-id 8f14e45f-ceea-467f-a0d6-6f1a2b3c4d5e --keep-for 1h",
-        "Safe to repeat, from any machine, for an hour."),
+      .init("quartet kv put desk/7 open --request-id order-17", "Safe to repeat, from any machine, for 96 hours."),
     ],
     action: .asynchronous { try await KVWrites(invocation: $0).put() })
 
@@ -157,7 +155,7 @@ enum KVCommands {
       OptionSpec("--all", nil, "Allow an empty prefix: every key of the keyspace."),
       OptionSpec("--prev", nil, "With --json: print the deleted rows."),
       OptionSpec("--plan", nil, "List the keys that would be deleted, and change nothing."),
-      hexKeys,
+      hexKeys, includingReserved,
     ] + writing,
     examples: [.init("quartet kv delete draft/ --prefix --keyspace wales",
       "Delete every key that begins with draft/.")],
@@ -166,7 +164,8 @@ enum KVCommands {
   private static let txn = CommandSpec(
     "txn", "Run an atomic compare-then-write transaction",
     discussion: "The file is JSON; 'quartet help transactions' shows every form.",
-    arguments: [ArgumentSpec("FILE", "The transaction, or '-' for standard input.")], options: forms + writing,
+    arguments: [ArgumentSpec("FILE", "The transaction, or '-' for standard input.")],
+    options: forms + [includingReserved] + writing,
     examples: [
       .init(
         #"echo '{"compare":[{"key":"lock","version":0}],"success":[{"put":"lock","value":"me"}]}' | quartet kv txn -"#,

@@ -12,7 +12,7 @@ struct KVPlans {
 
   func showDeletion(of range: KeyRange) async throws -> ExitCode {
     let reply: Reply<RangeResult> = try await invocation.withKeyspace {
-      try await $0.range(RangeQuery(range: range, keysOnly: true))
+      try await $0.page(RangeQuery(range: range, keysOnly: true))
     }
     let count: Int = reply.value.count
     guard count <= Limits.rangeDeleteKeysMax else {
@@ -32,19 +32,8 @@ struct KVPlans {
     }
     for row in rows { console.line(output.line(row)) }
     if rows.count < count { console.say("and \(count - rows.count) more") }
-    if count > 0 { warnIfRecords(in: [range]) }
     console.say("would delete \(count) key\(count == 1 ? "" : "s") in \(reply.origin.keyspace). Nothing was changed.")
     return .ok
-  }
-
-  /// Warns if a range overlaps the keys under which patients' records are stored. That is easy to do by accident,
-  /// because the records share the keyspace with users' own keys, under prefixes as short as `r/`.
-  func warnIfRecords(in ranges: [KeyRange], advice: String = "") {
-    let prefixes: [String] = ReservedPrefixes.overlapping(ranges)
-    guard Nation(invocation.keyspaceName) != nil, !prefixes.isEmpty else { return }
-    console.warn(
-      "patients' records or their indexes are stored under \(prefixes.joined(separator: " ")), if the keyspace has any"
-        + advice, code: "reserved-prefix")
   }
 
   func showCompaction(through revision: Revision) async throws -> ExitCode {

@@ -242,7 +242,7 @@ struct KVReads {
   // MARK: outcome
 
   func outcome() async throws -> ExitCode {
-    let request = try invocation.requestID(invocation.required(0))
+    let request = try invocation.idempotencyKey(invocation.required(0))
     let freshness = try freshness()
     let names = invocation.has("--keyspace") ? [invocation.keyspaceName] : ClusterDescription.standardKeyspaces
     let answer =

@@ -15,10 +15,11 @@ struct KVWrites {
     if keepFor != nil, !invocation.has("--request-id") { throw .usage("--keep-for needs --request-id") }
     // It has a name in any case: whoever is told that the outcome is unknown can ask for it.
     options.request = try invocation.text("--request-id").map { (text) throws(CommandFailure) in
-      try invocation.requestID(text)
+      try invocation.idempotencyKey(text)
     } ?? .random()
     options.isNew = !invocation.has("--request-id")
-    options.keepFor = keepFor ?? .seconds(3_600)
+    options.keepFor = keepFor ?? (options.isNew ? options.keepFor : Limits.keepForNamed)
+    options.includingReserved = invocation.has("--including-reserved")
     guard options.keepFor <= Limits.keepForMax else { throw .usage("--keep-for must be at most 7d") }
     return options
   }
@@ -44,9 +45,10 @@ struct KVWrites {
     console.say("\(what) in \(origin.keyspace) at revision \(origin.revision)")
   }
 
-  private func warnIfReserved(_ ranges: [KeyRange], writtenAt origin: Origin) {
-    let revert: String = invocation.revertCommand(for: origin.revision, in: origin.keyspace)
-    KVPlans(invocation: invocation).warnIfRecords(in: ranges, advice: ". To undo this write: \(revert)")
+  /// Refuses as the client would, but before it connects or plans, and names the option.
+  private func refuseIfReserved(_ transaction: Transaction, _ options: WriteOptions) throws(QuartetError) {
+    guard !options.includingReserved else { return }
+    try CommandBody.transaction(transaction).refuseIfReserved(in: invocation.keyspaceName, unless: "add --including-reserved")
   }
 
   func put() async throws -> ExitCode {
@@ -54,10 +56,10 @@ struct KVWrites {
     let key = try invocation.key(invocation.required(0))
     let value = try value()
     let options = try options()
+    try refuseIfReserved(Transaction(success: [.put(key: key, value: "")]), options)
     let reply = try await write(options) { store in
       try await store.put(key, value, wantsPrevious: invocation.has("--prev"), options: options)
     }
-    warnIfReserved([KeyRange(only: key)], writtenAt: reply.origin)
     if invocation.isJSON {
       console.json(.object([header(reply.origin), JSONMember("previous", output.json(reply.value.previous))]))
     } else {
@@ -102,11 +104,11 @@ struct KVWrites {
       range = KeyRange(only: start)
     }
     let options = try options()
+    try refuseIfReserved(Transaction(success: [.delete(range, wantsPrevious: false)]), options)
     if invocation.has("--plan") { return try await KVPlans(invocation: invocation).showDeletion(of: range) }
     let reply = try await write(options) { store in
       try await store.delete(range, wantsPrevious: invocation.has("--prev"), options: options)
     }
-    if reply.value.count > 0 { warnIfReserved([range], writtenAt: reply.origin) }
     let isRange = range != KeyRange(only: start) && reply.value.count > 0
     let revert = isRange && reply.origin.keyspace != "system" ? invocation.revertCommand(for: reply.revision, in: reply.origin.keyspace) : nil
     if invocation.isJSON {
@@ -138,18 +140,11 @@ struct KVWrites {
     let bytes = try path == "-" ? LocalFiles.standardInput() : LocalFiles.contents(of: path)
     let transaction = try TransactionFile.parse(bytes)
     let options = try options()
+    try refuseIfReserved(transaction, options)
     let reply = try await write(options) { store in
       try await store.transaction(transaction, options: options)
     }
     let result = reply.value
-    let changed: [KeyRange] = zip(result.succeeded ? transaction.success : transaction.failure, result.responses).compactMap {
-      switch $0 {
-      case (.put(let key, _, _), _): KeyRange(only: key)
-      case (.delete(let range, _), .delete(let count, _)) where count > 0: range
-      default: nil
-      }
-    }
-    warnIfReserved(changed, writtenAt: reply.origin)
     if invocation.isJSON {
       console.json(
         .object([
@@ -206,6 +201,13 @@ struct KVWrites {
 }
 
 extension Invocation {
+  func idempotencyKey(_ text: String) throws(CommandFailure) -> Identifier {
+    // HTTP also drops the blanks around a header's value.
+    let id = Identifier(naming: text.trimmed)
+    guard !id.isZero else { throw .usage("a request id must not be empty or the nil UUID") }
+    return id
+  }
+
   func requestID(_ text: String) throws(CommandFailure) -> Identifier {
     guard let id = Identifier(text), !id.isZero else {
       throw .usage("a request id must be 32 hexadecimal digits, not all 0, hyphens allowed")

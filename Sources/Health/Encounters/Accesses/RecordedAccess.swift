@@ -2,7 +2,7 @@ public import QuartetBase
 import QuartetJSON
 
 /// One read of a patient's data, or one request that wrote about the patient.
-public struct RecordedAccess: Hashable, Sendable {
+public struct RecordedAccess: Hashable, Sendable, Encodable {
   public var request: Identifier
   /// The time of the access. For a request from a paper form, this is when the form was entered.
   public var at: Instant
@@ -72,5 +72,10 @@ public struct RecordedAccess: Hashable, Sendable {
       subjects = [record.result["patient"]?.string].compactMap(\.self)
       purpose = record.result["reason"]?.string
     }
+  }
+
+  private enum CodingKeys: CodingKey {
+    case request, at, operation, agent, patient, nation, subjects, purpose, breakGlass, isUnchecked, liftsRestriction
+    case certificate
   }
 }

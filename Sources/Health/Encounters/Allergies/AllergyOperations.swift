@@ -2,7 +2,7 @@ import QuartetJSON
 
 /// Records an allergy or intolerance. It is stored in its encounter's nation or, without an encounter, in the
 /// patient's.
-public struct RecordAllergy: EncounterOperation {
+public struct RecordAllergy: EncounterOperation, Decodable {
   public static let name = "recordAllergy"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var patient: ResourceID
@@ -43,12 +43,12 @@ public struct RecordAllergy: EncounterOperation {
 }
 
 /// Ends an allergy, so that prescribers are not warned of it any more. Its history stays.
-public struct EndAllergy: EncounterOperation {
+public struct EndAllergy: EncounterOperation, Decodable {
   public static let name = "endAllergy"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
 
   /// The reason why an allergy no longer applies.
-  public enum Ending: String, Hashable, Sendable, CaseIterable, Encodable {
+  public enum Ending: String, Hashable, Sendable, CaseIterable, Codable {
     /// The patient does not react any more.
     case resolved
     /// A test has shown that the patient does not react.

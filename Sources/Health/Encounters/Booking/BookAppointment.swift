@@ -1,7 +1,7 @@
 import QuartetBase
 
 /// Books a slot: the slot becomes busy and the appointment booked in one transaction, in the slot's keyspace.
-public struct BookAppointment: EncounterOperation {
+public struct BookAppointment: EncounterOperation, Decodable {
   public static let name = "bookAppointment"
   public static let traits: OperationTraits<Self> = OperationTraits(
     creates: [R4.Appointment.type], readsAllergies: false, lifts: nil)
@@ -145,7 +145,7 @@ extension R4.Appointment {
 }
 
 /// Cancels an appointment and frees its slot, because the patient will not come or has left without being seen.
-public struct CancelAppointment: EncounterOperation {
+public struct CancelAppointment: EncounterOperation, Decodable {
   public static let name = "cancelAppointment"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var appointment: ResourceID
@@ -165,10 +165,10 @@ public struct CancelAppointment: EncounterOperation {
 }
 
 /// Records that the patient has arrived, has been seen, or did not attend. The slot stays busy.
-public struct MarkAttendance: EncounterOperation {
+public struct MarkAttendance: EncounterOperation, Decodable {
   public static let name = "markAttendance"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
-  public enum Attendance: String, Hashable, Sendable, CaseIterable, Encodable { case arrived, fulfilled, noShow }
+  public enum Attendance: String, Hashable, Sendable, CaseIterable, Codable { case arrived, fulfilled, noShow }
   public var appointment: ResourceID
   public var attendance: Attendance
 

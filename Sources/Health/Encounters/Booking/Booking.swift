@@ -99,7 +99,7 @@ extension R4 {
 }
 
 /// From when to when.
-public struct SlotTimes: Hashable, Sendable, Encodable {
+public struct SlotTimes: Hashable, Sendable, Codable {
   public var start: Instant
   public var end: Instant
   public init(_ start: Instant, _ end: Instant) {

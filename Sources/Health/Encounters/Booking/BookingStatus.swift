@@ -1,5 +1,5 @@
 /// R4's Appointment.status.
-public enum AppointmentStatus: String, Hashable, Sendable, CaseIterable, Encodable {
+public enum AppointmentStatus: String, Hashable, Sendable, CaseIterable, Codable {
   case proposed, pending, booked, arrived, fulfilled, cancelled, noshow
   case enteredInError = "entered-in-error"
   case checkedIn = "checked-in"
@@ -14,19 +14,19 @@ public enum AppointmentStatus: String, Hashable, Sendable, CaseIterable, Encodab
   }
 }
 
-public enum AppointmentEvent: String, Hashable, Sendable, CaseIterable, Encodable {
+public enum AppointmentEvent: String, Hashable, Sendable, CaseIterable, Codable {
   case arrive, fulfil, miss, cancel
 }
 
 /// R4's Slot.status.
-public enum SlotStatus: String, Hashable, Sendable, CaseIterable, Encodable {
+public enum SlotStatus: String, Hashable, Sendable, CaseIterable, Codable {
   case busy, free
   case busyUnavailable = "busy-unavailable"
   case busyTentative = "busy-tentative"
   case enteredInError = "entered-in-error"
 }
 
-public enum SlotEvent: String, Hashable, Sendable, CaseIterable, Encodable {
+public enum SlotEvent: String, Hashable, Sendable, CaseIterable, Codable {
   case book
   /// The slot's appointment was cancelled.
   case free

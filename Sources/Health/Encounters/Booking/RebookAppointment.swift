@@ -3,7 +3,7 @@
 /// Across nations, the new slot is booked before the old booking is cancelled, so both are held briefly. If the old
 /// booking can no longer be cancelled, the request is aborted and the new booking is cancelled instead. If the caller
 /// crashes midway, ``EncounterStore/settle(_:by:at:timeout:)`` completes the request or rolls it back.
-public struct RebookAppointment: EncounterOperation {
+public struct RebookAppointment: EncounterOperation, Decodable {
   public static let name = "rebookAppointment"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var appointment: ResourceID

@@ -3,7 +3,7 @@ import QuartetModel
 
 /// Publishes free slots in a new or existing schedule. Fails with `duplicate` if a slot overlaps one that the schedule
 /// already has.
-public struct PublishSlots: EncounterOperation {
+public struct PublishSlots: EncounterOperation, Decodable {
   public static let name = "publishSlots"
   public static let traits: OperationTraits<Self> = OperationTraits(
     creates: [R4.Schedule.type, R4.Slot.type], readsAllergies: false, lifts: nil)
@@ -14,7 +14,7 @@ public struct PublishSlots: EncounterOperation {
   public var times: [SlotTimes]
 
   /// The schedule to which the slots are added.
-  public enum Plan: Hashable, Sendable, Encodable {
+  public enum Plan: Hashable, Sendable, Codable {
     /// A schedule that is already stored.
     case existing(ResourceID)
     /// A schedule to create together with the slots.
@@ -119,7 +119,7 @@ extension PublishSlots: StagedOperation {
 }
 
 /// Takes a free slot off offer: it becomes `busy-unavailable`. Cancel or move its booking first.
-public struct WithdrawSlot: EncounterOperation {
+public struct WithdrawSlot: EncounterOperation, Decodable {
   public static let name = "withdrawSlot"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var slot: ResourceID
@@ -167,7 +167,7 @@ extension IndexEntries {
 }
 
 /// One result of a slot search.
-public struct SlotFound: Hashable, Sendable {
+public struct SlotFound: Hashable, Sendable, Encodable {
   public var slot: ResourceID
   public var start: Instant
   public var end: Instant?

@@ -1,7 +1,7 @@
 /// Puts an encounter into the queue of a clinical assessment service. A repeat caller's telephone call ranks no lower
 /// than ``Priority/clinicianCallbackRank``, and is due within four hours. A second request with the same ``label`` is
 /// merged into the open callback, and can only make it more urgent.
-public struct RequestCallback: EncounterOperation {
+public struct RequestCallback: EncounterOperation, Decodable {
   public static let name = "requestCallback"
   public static let traits: OperationTraits<Self> = OperationTraits(
     creates: [R4.Task.type], readsAllergies: false, lifts: nil)
@@ -125,7 +125,7 @@ extension RequestCallback: StagedOperation {
 }
 
 /// Claims a callback for one clinician for a limited time, as ``ClaimTask`` does for an ambulance task.
-public struct ClaimCallback: EncounterOperation {
+public struct ClaimCallback: EncounterOperation, Decodable {
   public static let name = "claimCallback"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var callback: ResourceID
@@ -146,7 +146,7 @@ public struct ClaimCallback: EncounterOperation {
 }
 
 /// Records that the callback was made. Fails if the claim `lease` has been superseded by a later one.
-public struct CompleteCallback: EncounterOperation {
+public struct CompleteCallback: EncounterOperation, Decodable {
   public static let name = "completeCallback"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var callback: ResourceID
@@ -172,7 +172,7 @@ public struct CompleteCallback: EncounterOperation {
 }
 
 /// Requeues an unanswered callback for another attempt at `due`. From then on it is listed in its original position.
-public struct PutBackCallback: EncounterOperation {
+public struct PutBackCallback: EncounterOperation, Decodable {
   public static let name = "putBackCallback"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var callback: ResourceID
@@ -205,7 +205,7 @@ public struct PutBackCallback: EncounterOperation {
 }
 
 /// Moves a waiting callback to the queue of another service of the same nation. It keeps its rank and when it is due.
-public struct MoveCallback: EncounterOperation {
+public struct MoveCallback: EncounterOperation, Decodable {
   public static let name = "moveCallback"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var callback: ResourceID
@@ -245,7 +245,7 @@ extension MoveCallback: StagedOperation {
 }
 
 /// Cancels a callback that is no longer needed.
-public struct CancelCallback: EncounterOperation {
+public struct CancelCallback: EncounterOperation, Decodable {
   public static let name = "cancelCallback"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var callback: ResourceID

@@ -1,6 +1,6 @@
 import QuartetClient
 
-public enum CallbackEvent: String, Hashable, Sendable, CaseIterable, Encodable {
+public enum CallbackEvent: String, Hashable, Sendable, CaseIterable, Codable {
   case claim
   /// The callback returns to the queue, because the patient did not answer or the clinician released the claim.
   case putBack

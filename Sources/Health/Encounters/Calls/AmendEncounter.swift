@@ -3,7 +3,7 @@ package import QuartetJSON
 
 /// Updates the details of an open call. Its tasks keep their queue positions, and feeds report them as changed. A nil
 /// or blank argument leaves the stored value unchanged.
-public struct AmendEncounter: EncounterOperation {
+public struct AmendEncounter: EncounterOperation, Decodable {
   public static let name = "amendEncounter"
   public static let traits: OperationTraits<Self> = OperationTraits(
     creates: ["Flag", R4.Location.type], readsAllergies: false, lifts: nil)

@@ -1,7 +1,7 @@
 public import QuartetJSON
 
 /// Whether a crew can go to the place of a call safely.
-public struct SceneSafety: Hashable, Sendable, Encodable {
+public struct SceneSafety: Hashable, Sendable, Codable {
   public var isSafe: Bool
   /// A description of the danger.
   public var text: String?

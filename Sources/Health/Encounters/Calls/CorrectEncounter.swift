@@ -7,7 +7,7 @@ extension AmendEncounter {
   ///
   /// If the call's message to the practice is still unsent, it is replaced. If it was claimed or sent, a correction follows
   /// it. The result names the new message as `message`.
-  public struct Correction: EncounterOperation {
+  public struct Correction: EncounterOperation, Decodable {
     public static let name: String = "correctEncounter"
     public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
     public var encounter: ResourceID

@@ -13,7 +13,7 @@ extension R4 {
     }
 
     /// What R4 calls class: how it takes place.
-    public enum Class: String, Hashable, Sendable, CaseIterable, Encodable {
+    public enum Class: String, Hashable, Sendable, CaseIterable, Codable {
       /// A telephone call to 111.
       case virtual = "VR"
       /// An emergency call to 999.

@@ -27,7 +27,7 @@ extension IndexEntries {
 }
 
 /// An encounter in a list.
-public struct EncounterFound: Hashable, Sendable {
+public struct EncounterFound: Hashable, Sendable, Encodable {
   public var encounter: ResourceID
   /// When the encounter began. For a partial date this is the start of that day, month or year, and without a date it
   /// is 1970.

@@ -1,5 +1,5 @@
 /// R4's Encounter.status.
-public enum EncounterStatus: String, Hashable, Sendable, CaseIterable, Encodable {
+public enum EncounterStatus: String, Hashable, Sendable, CaseIterable, Codable {
   case planned, arrived, triaged
   case inProgress = "in-progress"
   case onLeave = "onleave"
@@ -17,7 +17,7 @@ public enum EncounterStatus: String, Hashable, Sendable, CaseIterable, Encodable
   }
 }
 
-public enum EncounterEvent: String, Hashable, Sendable, CaseIterable, Encodable {
+public enum EncounterEvent: String, Hashable, Sendable, CaseIterable, Codable {
   /// The caller waits in the queue.
   case arrive
   /// Triage answers were saved, which shows that the caller is no longer waiting in the queue.

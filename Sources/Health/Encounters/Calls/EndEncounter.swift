@@ -2,13 +2,13 @@ import QuartetBase
 
 /// Ends an encounter with an outcome. It must have no open tasks. The operation queues a message to the patient's GP
 /// practice, or records why none is sent.
-public struct CloseEncounter: EncounterOperation {
+public struct CloseEncounter: EncounterOperation, Decodable {
   public static let name = "closeEncounter"
   public static let traits: OperationTraits<Self> = OperationTraits(
     creates: [R4.Communication.type], readsAllergies: false, lifts: nil)
 
   /// The post event message to the patient's practice.
-  public enum Message: Hashable, Sendable, Encodable {
+  public enum Message: Hashable, Sendable, Codable {
     /// Send the message to these ODS organisation codes: the first for action, the others for information.
     case send(to: [String])
     /// Send no message, for example because the disposition does not require one.
@@ -66,7 +66,7 @@ extension CloseEncounter: StagedOperation {
 /// Its prescriptions and bookings stay open, and a warning lists them. A duplicate's priority, waiting time, details
 /// and any danger at the scene are copied to the call that is kept. Within one nation that happens in the same transaction. Across
 /// nations it takes a second transaction, which can be retried by cancelling the same duplicate again.
-public struct CancelEncounter: EncounterOperation {
+public struct CancelEncounter: EncounterOperation, Decodable {
   public static let name = "cancelEncounter"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var encounter: ResourceID

@@ -6,7 +6,7 @@ import QuartetModel
 ///
 /// Afterwards, its open prescriptions and bookings are cancelled, and its other resources are marked as entered in
 /// error too. Warnings list whatever could not be changed, and marking it again attempts those again.
-public struct MarkEnteredInError: EncounterOperation {
+public struct MarkEnteredInError: EncounterOperation, Decodable {
   public static let name = "markEnteredInError"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var encounter: ResourceID

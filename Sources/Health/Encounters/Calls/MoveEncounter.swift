@@ -1,9 +1,9 @@
 /// Changes only an encounter's status: the caller is waiting, a clinician is attending, or observation begins or ends.
-public struct MoveEncounter: EncounterOperation {
+public struct MoveEncounter: EncounterOperation, Decodable {
   public static let name = "moveEncounter"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   /// The status change to make.
-  public enum Step: String, Hashable, Sendable, CaseIterable, Encodable {
+  public enum Step: String, Hashable, Sendable, CaseIterable, Codable {
     case arrive, attend, leave, comeBack
   }
   public var encounter: ResourceID
@@ -34,7 +34,7 @@ extension MoveEncounter.Step {
 }
 
 /// Transfers an encounter to another service in any nation. The encounter remains stored in its home nation.
-public struct TransferCare: EncounterOperation {
+public struct TransferCare: EncounterOperation, Decodable {
   public static let name = "transferCare"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   static let referral: JSONValue = .concept("http://snomed.info/sct", "3457005", "Patient referral")

@@ -1,11 +1,11 @@
 /// Opens an encounter in the service's nation. The result reports whether the patient is a repeat caller, which is
 /// determined in the same transaction.
-public struct OpenEncounter: EncounterOperation {
+public struct OpenEncounter: EncounterOperation, Decodable {
   public static let name = "openEncounter"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
 
   /// The patient of the new encounter.
-  public enum Subject: Hashable, Sendable, Encodable {
+  public enum Subject: Hashable, Sendable, Codable {
     /// An existing Patient record, in any nation.
     case patient(ResourceID)
     /// A Patient record to create with the encounter, for an unidentified or first-time patient.
@@ -17,12 +17,10 @@ public struct OpenEncounter: EncounterOperation {
   /// The initial details of the encounter. The operation fills in its status, subject and service.
   public var encounter: R4.Encounter
   /// `planned`, `arrived` or `in-progress`.
-  public var status: EncounterStatus { didSet { isStatusGiven = true } }
-  /// True if the caller set ``status`` explicitly. Excluded from `CodingKeys`, so that the argument digest that
-  /// identifies retries is the same as in 0.3.0.
-  private var isStatusGiven = true
-
-  private enum CodingKeys: CodingKey { case service, subject, encounter, status }
+  public var status: EncounterStatus { didSet { statusGiven.isSet = true } }
+  /// True if the caller set ``status`` explicitly. The argument digest that identifies retries leaves it out, so
+  /// that it is the same as in 0.3.0.
+  private var statusGiven = UndigestedFlag(isSet: true)
 
   /// Leaves room in the encounter's row for all its notes.
   private static let bytesMax: Int = 256 << 10
@@ -31,7 +29,7 @@ public struct OpenEncounter: EncounterOperation {
   /// Creates the operation with the initial status taken from `encounter`, or `arrived` by default.
   public init(at service: Service, for subject: Subject, _ encounter: R4.Encounter) {
     self.init(at: service, for: subject, encounter, status: .arrived)
-    isStatusGiven = false
+    statusGiven.isSet = false
   }
 
   public init(at service: Service, for subject: Subject, _ encounter: R4.Encounter, status: EncounterStatus) {
@@ -51,7 +49,7 @@ public struct OpenEncounter: EncounterOperation {
   }
 
   private var opening: EncounterStatus {
-    encounter.status.flatMap { !isStatusGiven && Self.openings.contains($0) ? $0 : nil } ?? status
+    encounter.status.flatMap { !statusGiven.isSet && Self.openings.contains($0) ? $0 : nil } ?? status
   }
 
   /// Opens the encounter. The caller must already have validated it with `requireNew`.
@@ -84,7 +82,7 @@ public struct OpenEncounter: EncounterOperation {
 
 /// Continues a finished or cancelled encounter by opening a new one for the same patient, linked by `partOf`. The
 /// complaint, address, telephone number, danger and notes are copied.
-public struct ReopenEncounter: EncounterOperation {
+public struct ReopenEncounter: EncounterOperation, Decodable {
   public static let name = "reopenEncounter"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var encounter: ResourceID

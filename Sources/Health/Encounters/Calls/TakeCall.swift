@@ -6,7 +6,7 @@ import QuartetJSON
 ///
 /// It uses an existing Patient record if that is a certain match, and otherwise creates one. An existing record gains a
 /// stated death, restriction, address or telephone number. Warnings list possible matches and doubtful details.
-public struct TakeCall: EncounterOperation {
+public struct TakeCall: EncounterOperation, Decodable {
   public static let name = "takeCall"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var service: Service

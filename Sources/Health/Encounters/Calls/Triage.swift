@@ -2,7 +2,7 @@
 ///
 /// When a response is replaced, the request's expected version refers to that response and not to the encounter, whose
 /// version may not change. If two requests expect the same version, the second is refused.
-public struct RecordTriage: EncounterOperation {
+public struct RecordTriage: EncounterOperation, Decodable {
   public static let name = "recordTriage"
   public static let traits: OperationTraits<Self> = OperationTraits(
     creates: [R4.QuestionnaireResponse.type], readsAllergies: false, lifts: nil)
@@ -45,7 +45,7 @@ public struct RecordTriage: EncounterOperation {
 /// Records the outcome of triage, and upgrades the encounter's less urgent open tasks to the new priority. A repeat
 /// caller is ranked at least as urgent as a callback from a clinician, whatever the priority given. The result says
 /// whether that minimum was applied.
-public struct SetDisposition: EncounterOperation {
+public struct SetDisposition: EncounterOperation, Decodable {
   public static let name = "setDisposition"
   public static let traits: OperationTraits<Self> = OperationTraits(
     creates: [R4.CarePlan.type], readsAllergies: false, lifts: nil)

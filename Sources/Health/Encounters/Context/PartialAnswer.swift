@@ -34,3 +34,5 @@ extension StoreContext {
     }.silent.map(\.nation)
   }
 }
+
+extension PartialAnswer: Encodable where Value: Encodable {}

@@ -1,4 +1,4 @@
-public enum DispatchEvent: String, Hashable, Sendable, CaseIterable, Encodable {
+public enum DispatchEvent: String, Hashable, Sendable, CaseIterable, Codable {
   case claim
   /// The dispatcher who claimed the task gives up the claim.
   case release

@@ -6,7 +6,7 @@
 ///
 /// If the caller crashes midway, ``EncounterStore/settle(_:by:at:timeout:)`` completes the handover or rolls it back.
 /// After a minute a dispatcher may also claim the original task, which aborts the handover.
-public struct MutualAid: Hashable, EncounterOperation {
+public struct MutualAid: Hashable, EncounterOperation, Decodable {
   public static let name = "mutualAid"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var task: ResourceID

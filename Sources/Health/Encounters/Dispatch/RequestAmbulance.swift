@@ -8,7 +8,7 @@ import QuartetBase
 /// that was handed to another nation, and the call's other tasks.
 ///
 /// To queue backup for a task that already has a unit, use a different ``need``.
-public struct RequestAmbulance: EncounterOperation {
+public struct RequestAmbulance: EncounterOperation, Decodable {
   public static let name = "requestAmbulance"
   public static let traits: OperationTraits<Self> = OperationTraits(
     creates: [R4.Task.type, R4.ServiceRequest.type], readsAllergies: false, lifts: nil)

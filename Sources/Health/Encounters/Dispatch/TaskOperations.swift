@@ -1,6 +1,6 @@
 /// Makes a task more urgent. It keeps its waiting time, so it never moves down the queue. If the task was handed over
 /// to another nation, its replacement is raised. The call's other open tasks are raised too, except labelled ones.
-public struct UpgradePriority: EncounterOperation {
+public struct UpgradePriority: EncounterOperation, Decodable {
   public static let name = "upgradePriority"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var task: ResourceID
@@ -60,7 +60,7 @@ extension UpgradePriority: StagedOperation {
 }
 
 /// Makes an ambulance task or a callback less urgent.
-public struct DowngradePriority: EncounterOperation {
+public struct DowngradePriority: EncounterOperation, Decodable {
   public static let name = "downgradePriority"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var task: ResourceID
@@ -94,7 +94,7 @@ public struct DowngradePriority: EncounterOperation {
 
 /// Claims a queued task for one dispatcher for a limited time. Once a claim expires, the next claim gets a higher
 /// number, which fences out the previous holder.
-public struct ClaimTask: EncounterOperation {
+public struct ClaimTask: EncounterOperation, Decodable {
   public static let name = "claimTask"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var task: ResourceID
@@ -117,7 +117,7 @@ public struct ClaimTask: EncounterOperation {
 
 /// Releases the claim on an ambulance task or a callback, so that somebody else can claim it. The task keeps its place
 /// and its deadline, and a callback gets no failed attempt.
-public struct ReleaseTask: EncounterOperation {
+public struct ReleaseTask: EncounterOperation, Decodable {
   public static let name = "releaseTask"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var task: ResourceID
@@ -139,7 +139,7 @@ public struct ReleaseTask: EncounterOperation {
 }
 
 /// Cancels an ambulance task that is no longer needed, and frees its units.
-public struct StandDown: EncounterOperation {
+public struct StandDown: EncounterOperation, Decodable {
   public static let name = "standDown"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var task: ResourceID

@@ -3,11 +3,11 @@
 ///
 /// A request from paper corrects the time of a unit that was sent already. It can also name a unit that has since been
 /// sent to another task, and then only records the time.
-public struct AllocateUnit: EncounterOperation {
+public struct AllocateUnit: EncounterOperation, Decodable {
   public static let name = "allocateUnit"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   /// A unit's role on a task.
-  public enum Part: String, Hashable, Sendable, CaseIterable, Encodable { case lead, support }
+  public enum Part: String, Hashable, Sendable, CaseIterable, Codable { case lead, support }
   public var task: ResourceID
   public var unit: Unit
   public var part: Part
@@ -64,7 +64,7 @@ public struct AllocateUnit: EncounterOperation {
 ///
 /// A status that the unit missed can be entered afterwards, by a request from paper that has its true time. A missed
 /// arrival marks the patient as reached, and completes a task that the unit's `clear` has returned to the queue.
-public struct UpdateUnitStatus: EncounterOperation {
+public struct UpdateUnitStatus: EncounterOperation, Decodable {
   public static let name = "updateUnitStatus"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var task: ResourceID
@@ -168,7 +168,7 @@ public struct UpdateUnitStatus: EncounterOperation {
 /// the task returns to its old position in the queue. Fails once the unit has the patient on board.
 ///
 /// The request must name the unit or the claim number, so that a delayed request cannot remove a later unit or claim.
-public struct RejectTask: EncounterOperation {
+public struct RejectTask: EncounterOperation, Decodable {
   public static let name = "rejectTask"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var task: ResourceID
@@ -235,7 +235,7 @@ public struct RejectTask: EncounterOperation {
 }
 
 /// A unit's progress on a task. It only moves forward in this order, and may skip steps.
-public enum UnitStatus: String, Hashable, Sendable, CaseIterable, Encodable {
+public enum UnitStatus: String, Hashable, Sendable, CaseIterable, Codable {
   case mobile
   case onScene = "on-scene"
   case conveying

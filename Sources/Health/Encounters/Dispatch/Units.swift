@@ -74,7 +74,7 @@ extension DecisionView {
 }
 
 /// A unit that is on a task.
-public struct BusyUnit: Hashable, Sendable {
+public struct BusyUnit: Hashable, Sendable, Encodable {
   public var callsign: String
   public var task: ResourceID
   public var part: AllocateUnit.Part

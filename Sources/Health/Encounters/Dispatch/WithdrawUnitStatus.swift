@@ -5,7 +5,7 @@ import QuartetJSON
 /// its previous one. If it was the task's only arrival, the patient no longer counts as reached.
 ///
 /// A task that has ended stays ended, so `clear` cannot be withdrawn.
-public struct WithdrawUnitStatus: EncounterOperation {
+public struct WithdrawUnitStatus: EncounterOperation, Decodable {
   public static let name: String = "withdrawUnitStatus"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var task: ResourceID

@@ -158,7 +158,8 @@ extension StoreContext {
   {
     let keyspace = rawStore(of: nation)
     return try await reading { () async throws(QuartetError) in
-      try await keyspace.transaction(transaction, options: .forRecords(timeout: timeout)).value.succeeded
+      try await keyspace.transaction(transaction, options: WriteOptions(timeout: timeout, includingReserved: true))
+        .value.succeeded
     }
   }
 }

@@ -277,7 +277,7 @@ private struct ResponseDecryptor {
 extension WriteOptions {
   fileprivate var writingReserved: WriteOptions {
     var options = self
-    options.mayWriteReserved = true
+    options.includingReserved = true
     return options
   }
 }

@@ -16,16 +16,30 @@ struct ArgumentDigest {
     return sink.finish()
   }
 
+  /// Whether any text of the arguments has too many combining marks in a row.
+  static func hasExcessiveMarks(_ operation: some EncounterOperation) -> Bool {
+    let sink = Sink(isSorting: false)
+    sink.checksMarks = true
+    do { try operation.encode(to: Tokens(sink: sink)) } catch {
+      preconditionFailure("an operation of kind \(type(of: operation).name) cannot be encoded: \(error)")
+    }
+    return sink.hasExcessiveMarks
+  }
+
   private final class Sink {
     let isSorting: Bool
+    var checksMarks = false
+    private(set) var hasExcessiveMarks = false
     private var writer = ByteWriter()
     init(isSorting: Bool) { self.isSorting = isSorting }
     func token(_ kind: String, _ text: String) {
+      guard !checksMarks else { return hasExcessiveMarks = hasExcessiveMarks || CombiningMarks.areExcessive(in: text) }
       writer.text(kind)
       writer.text(text)
     }
     /// The same without a text made of them.
     func token(_ kind: String, utf8 bytes: [UInt8]) {
+      guard !checksMarks else { return token(kind, String(decoding: bytes, as: UTF8.self)) }
       writer.text(kind)
       writer.blob(bytes)
     }
@@ -58,6 +72,9 @@ struct ArgumentDigest {
       }
       switch value {
       case let text as String: sink.token("text", text)
+      // These two keep the forms in which earlier releases digested them.
+      case let id as ResourceID: sink.token("text", id.text)
+      case let patient as R4.Patient: sink.token("text", NumberVerification.asWrittenByOlderClients(patient.json).text())
       case let json as JSONValue: sink.token("text", utf8: json.serialized())
       case let flag as Bool: sink.token("flag", flag ? "1" : "0")
       case let number as any FixedWidthInteger: sink.token("number", "\(number)")
@@ -72,6 +89,7 @@ struct ArgumentDigest {
     var codingPath: [any CodingKey] { [] }
     mutating func encodeNil(forKey key: Key) {}
     mutating func encode<Value: Encodable>(_ value: Value, forKey key: Key) throws {
+      guard Value.self != UndigestedFlag.self else { return }
       sink.token("key", key.stringValue)
       var single = Single(sink: sink)
       try single.encode(value)
@@ -120,6 +138,11 @@ struct ArgumentDigest {
     }
     mutating func superEncoder() -> any Encoder { Tokens(sink: sink) }
   }
+}
+
+/// A property that is stored with an operation, but is no part of its digest.
+struct UndigestedFlag: Codable {
+  var isSet: Bool
 }
 
 extension JSONValue {

@@ -1,9 +1,9 @@
 import QuartetJSON
 
 /// Something that the caller must know about a request that was carried out.
-public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
+public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible, Encodable {
   /// The kind of a warning. Later versions may add codes.
-  public struct Code: Hashable, Sendable, CustomStringConvertible {
+  public struct Code: Hashable, Sendable, CustomStringConvertible, Encodable {
     public let name: String
     init(_ name: String) { self.name = name }
 
@@ -159,6 +159,8 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let unfinished = Code("unfinished")
 
     public var description: String { name }
+
+    public func encode(to encoder: any Encoder) throws { try name.encode(to: encoder) }
   }
 
   public var code: Code
@@ -206,4 +208,6 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     self.init(Code(code), message, about: (json["about"]?.array ?? []).compactMap(\.string))
     if json["substance"] != nil { substance = Self.withheldSubstance }
   }
+
+  private enum CodingKeys: CodingKey { case code, message, about, substance }
 }

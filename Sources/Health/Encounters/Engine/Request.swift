@@ -73,7 +73,7 @@ public struct Request: Hashable, Sendable {
 }
 
 /// Who does it, as the audit will tell it. Each text at most 255 bytes.
-public struct Agent: Hashable, Sendable {
+public struct Agent: Hashable, Sendable, Codable {
   /// For example an SDS user id.
   public var user: String
   public var role: String
@@ -88,6 +88,8 @@ public struct Agent: Hashable, Sendable {
   package var sessionSigner: String?
   /// The name that colleagues see beside a note.
   var noteAuthor: String { displayName ?? user }
+  private enum CodingKeys: CodingKey { case user, role, organisation, software }
+
   public init(user: String, role: String, organisation: String, software: String) {
     self.user = user
     self.role = role

@@ -8,7 +8,7 @@ import QuartetModel
 ///
 /// ``LinkPatient`` already does this as far as its caller's roles allow. The warning `not-moved` lists the resources
 /// that remain.
-public struct FinishLink: EncounterOperation {
+public struct FinishLink: EncounterOperation, Decodable {
   public static let name = "finishLink"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var encounter: ResourceID

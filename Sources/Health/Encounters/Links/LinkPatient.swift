@@ -5,7 +5,7 @@
 /// stays separate if merging is unsafe: for example, if it has a verified number, if its details contradict the
 /// patient's, or if its alerts are still to be copied to another nation. The patient's record gains the death, restriction, address and telephone number that the call stated. If an earlier link merged it elsewhere, that merge
 /// is undone first. Afterwards the call's resources are updated, as with ``FinishLink``.
-public struct LinkPatient: EncounterOperation {
+public struct LinkPatient: EncounterOperation, Decodable {
   public static let name = "linkPatient"
   public static let traits: OperationTraits<Self> = OperationTraits(
     creates: [], readsAllergies: false,

@@ -70,7 +70,7 @@ extension R4 {
 }
 
 /// The status of an outbox message (FHIR R4's Communication.status).
-public enum MessageStatus: String, Hashable, Sendable, CaseIterable, Encodable {
+public enum MessageStatus: String, Hashable, Sendable, CaseIterable, Codable {
   /// The message is waiting to be sent.
   case preparation
   /// A sender has claimed the message.
@@ -86,7 +86,7 @@ public enum MessageStatus: String, Hashable, Sendable, CaseIterable, Encodable {
   public var isQueued: Bool { self == .preparation || self == .inProgress }
 }
 
-public enum MessageEvent: String, Hashable, Sendable, CaseIterable, Encodable {
+public enum MessageEvent: String, Hashable, Sendable, CaseIterable, Codable {
   case claim
   /// Sending failed: to be tried again later.
   case putBack

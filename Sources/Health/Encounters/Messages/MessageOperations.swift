@@ -5,7 +5,7 @@ import QuartetBase
 /// If a prescription or post event message belongs to a call that was entered in error, the claim is refused
 /// (`invariant`, rule 17) and the message is removed from the outbox. So is a prescription whose items were all cancelled
 /// (`invalid-transition`).
-public struct ClaimMessage: EncounterOperation {
+public struct ClaimMessage: EncounterOperation, Decodable {
   public static let name = "claimMessage"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var message: ResourceID
@@ -134,7 +134,7 @@ struct RetractMessage: EncounterOperation {
 
 /// Records that a message was delivered. Delivery is at least once, so receivers should deduplicate by the message's
 /// id.
-public struct AcknowledgeMessage: EncounterOperation {
+public struct AcknowledgeMessage: EncounterOperation, Decodable {
   public static let name = "acknowledgeMessage"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var message: ResourceID
@@ -166,7 +166,7 @@ public struct AcknowledgeMessage: EncounterOperation {
 }
 
 /// Returns a message to the outbox after a failed attempt, to be retried at `due`.
-public struct PutBackMessage: EncounterOperation {
+public struct PutBackMessage: EncounterOperation, Decodable {
   public static let name = "putBackMessage"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var message: ResourceID
@@ -196,7 +196,7 @@ public struct PutBackMessage: EncounterOperation {
 }
 
 /// Abandons a message and removes it from the outbox. A person must follow up instead.
-public struct GiveUpMessage: EncounterOperation {
+public struct GiveUpMessage: EncounterOperation, Decodable {
   public static let name = "giveUpMessage"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var message: ResourceID

@@ -1,7 +1,7 @@
 import QuartetModel
 
 /// The external system to which an outbox message is sent.
-public enum OutboxChannel: String, Hashable, Sendable, CaseIterable, Encodable {
+public enum OutboxChannel: String, Hashable, Sendable, CaseIterable, Codable {
   /// Post event messages to the patient's practice.
   case postEvent = "pem"
   /// The electronic prescription service.
@@ -26,7 +26,7 @@ extension IndexEntries {
 }
 
 /// A message that waits to be sent.
-public struct MessageFound: Hashable, Sendable {
+public struct MessageFound: Hashable, Sendable, Encodable {
   public var message: ResourceID
   public var due: Instant
 }

@@ -4,7 +4,7 @@ import QuartetJSON
 /// Corrects a patient's NHS, CHI or H&C number. The new number replaces the record's number of the same scheme.
 ///
 /// If the wrong number was reserved for this patient, it is released when another record needs it.
-public struct CorrectNumber: EncounterOperation {
+public struct CorrectNumber: EncounterOperation, Decodable {
   public static let name = "correctNumber"
   public static let traits: OperationTraits<Self> = OperationTraits(
     creates: [], readsAllergies: false, lifts: { [.renumbering($0.patient)] })

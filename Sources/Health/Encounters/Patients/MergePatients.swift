@@ -9,7 +9,7 @@ import QuartetIdentifiers
 /// concurrently merge the same records in opposite directions, one fails with `conflict`, so one record always stays
 /// active. If the caller crashes between the steps, ``EncounterStore/settle(_:by:at:timeout:)`` completes the merge or
 /// rolls it back.
-public struct MergePatients: EncounterOperation {
+public struct MergePatients: EncounterOperation, Decodable {
   public static let name = "mergePatients"
   public static let traits: OperationTraits<Self> = OperationTraits(
     creates: [], readsAllergies: false,

@@ -47,11 +47,6 @@ extension R4 {
       demographics.write(to: &json)
     }
 
-    public func encode(to encoder: any Encoder) throws {
-      var container = encoder.singleValueContainer()
-      try container.encode(NumberVerification.asWrittenByOlderClients(json).text())
-    }
-
     /// False once the record was merged into another or entered in error.
     public var isActive: Bool { json["active"]?.bool ?? true }
 
@@ -121,7 +116,7 @@ extension R4 {
 }
 
 /// Who speaks for the patient.
-public struct Caller: Hashable, Sendable, Encodable {
+public struct Caller: Hashable, Sendable, Codable {
   public var name: String?
   public var phone: String?
   /// For example `Caller on behalf of patient`.
@@ -142,7 +137,7 @@ public struct Caller: Hashable, Sendable, Encodable {
 }
 
 /// The five things by which a caller is recognised who has no verified number.
-public struct Demographics: Hashable, Sendable, Encodable {
+public struct Demographics: Hashable, Sendable, Codable {
   public var given: String?
   public var family: String?
   /// `1961-04-12`

@@ -1,7 +1,7 @@
 import QuartetJSON
 
 /// A fact in a patient's record that staff must see before they act.
-public struct PatientAlert: Hashable, Sendable, CustomStringConvertible {
+public struct PatientAlert: Hashable, Sendable, CustomStringConvertible, Encodable {
   public let name: String
 
   /// The record says that the patient has died. Such entries can be wrong.
@@ -16,6 +16,8 @@ public struct PatientAlert: Hashable, Sendable, CustomStringConvertible {
   public static let beingErased = PatientAlert(name: "being-erased")
 
   public var description: String { name }
+
+  public func encode(to encoder: any Encoder) throws { try name.encode(to: encoder) }
 }
 
 extension R4.Patient {

@@ -5,7 +5,7 @@ import QuartetModel
 import QuartetClient
 
 /// Patients found, and how far each keyspace had come when it was asked: keyspaces have no common order.
-public struct PatientsFound: Hashable, Sendable {
+public struct PatientsFound: Hashable, Sendable, Encodable {
   public var patients: [Match]
   public var revisions: [KeyspaceRevision]
   /// Nations whose keyspace did not answer: others may be on record there. What was found of them is an old copy.
@@ -13,7 +13,7 @@ public struct PatientsFound: Hashable, Sendable {
   /// Records that had the number once. They are not in ``patients``, because it does not identify them.
   public var formerHolders: [ResourceID] = []
 
-  public struct Match: Hashable, Sendable {
+  public struct Match: Hashable, Sendable, Encodable {
     public var patient: ResourceID
     /// Of five demographics, in how many the record agrees; nil when it was found by its number.
     public var agreement: Int?
@@ -29,9 +29,11 @@ public struct PatientsFound: Hashable, Sendable {
     /// The record itself, so that the person who asked can confirm the name and date of birth.
     public var record: R4.Patient? { stored.value }
     var stored = Uncompared<R4.Patient>()
+
+    private enum CodingKeys: CodingKey { case patient, agreement, isVerified, alerts, differences, isSamePerson }
   }
 
-  public struct KeyspaceRevision: Hashable, Sendable {
+  public struct KeyspaceRevision: Hashable, Sendable, Encodable {
     public var nation: Nation
     public var revision: Revision
   }

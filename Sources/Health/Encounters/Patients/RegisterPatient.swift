@@ -2,7 +2,7 @@ import QuartetJSON
 
 /// Creates a patient record. Fails with `duplicate` if one of its verified national numbers is already verified for
 /// another active patient.
-public struct RegisterPatient: EncounterOperation {
+public struct RegisterPatient: EncounterOperation, Decodable {
   public static let name = "registerPatient"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   /// The home nation of the new record.
@@ -31,7 +31,7 @@ public struct RegisterPatient: EncounterOperation {
 ///
 /// The request must expect the version that was edited, unless the resource has that in `meta.versionId`. Details that
 /// describe another person are refused; a wrong national number needs ``CorrectNumber``.
-public struct AmendPatient: EncounterOperation {
+public struct AmendPatient: EncounterOperation, Decodable {
   public static let name = "amendPatient"
   public static let traits: OperationTraits<Self> = OperationTraits(
     creates: [], readsAllergies: false, lifts: { [.replacing($0.id, with: $0.patient)] })

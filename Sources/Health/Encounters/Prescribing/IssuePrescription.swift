@@ -6,7 +6,7 @@ import QuartetIdentifiers
 /// number is unique across all four nations, and a paper form's within its own nation.
 ///
 /// Active allergies, and other items with the same medicine, cause warnings but do not block the prescription.
-public struct IssuePrescription: EncounterOperation {
+public struct IssuePrescription: EncounterOperation, Decodable {
   public static let name = "issuePrescription"
   public static let traits: OperationTraits<Self> = OperationTraits(
     creates: [R4.MedicationRequest.type, R4.Communication.type], readsAllergies: true, lifts: nil)

@@ -1,5 +1,5 @@
 /// Cancels all items of a prescription. Fails if any of them has been dispensed, even in part.
-public struct CancelPrescription: EncounterOperation {
+public struct CancelPrescription: EncounterOperation, Decodable {
   public static let name = "cancelPrescription"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   /// The id of any item of the prescription.
@@ -56,7 +56,7 @@ public struct CancelPrescription: EncounterOperation {
 /// Cancels one item, or its undispensed remainder. The prescription's other items are unchanged.
 ///
 /// The item becomes `cancelled`, or `stopped` if it was partly dispensed.
-public struct CancelItem: EncounterOperation {
+public struct CancelItem: EncounterOperation, Decodable {
   public static let name = "cancelItem"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var item: ResourceID
@@ -86,7 +86,7 @@ public struct CancelItem: EncounterOperation {
 ///
 /// The operation repeats the safety checks: the patient, allergies, the item's validity, and other items with the same
 /// medicine.
-public struct RecordDispense: EncounterOperation {
+public struct RecordDispense: EncounterOperation, Decodable {
   public static let name = "recordDispense"
   public static let traits: OperationTraits<Self> = OperationTraits(
     creates: [R4.MedicationDispense.type], readsAllergies: true, lifts: nil)

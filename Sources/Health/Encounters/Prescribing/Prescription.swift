@@ -98,7 +98,7 @@ extension R4 {
 }
 
 /// How a prescription leaves the prescriber.
-public enum PrescriptionForm: String, Hashable, Sendable, CaseIterable, Encodable {
+public enum PrescriptionForm: String, Hashable, Sendable, CaseIterable, Codable {
   /// A token of the electronic prescription service.
   case electronic
   /// A signed form.

@@ -59,7 +59,7 @@ extension IndexEntries {
 }
 
 /// An item of a prescription as a pharmacy's list shows it.
-public struct PrescriptionFound: Hashable, Sendable {
+public struct PrescriptionFound: Hashable, Sendable, Encodable {
   public var item: ResourceID
   /// When the item was issued. If the record has only a day, month or year, this is the start of that period. If it has
   /// no date, this is the start of 1970.

@@ -1,5 +1,5 @@
 /// R4's MedicationRequest.status.
-public enum PrescriptionStatus: String, Hashable, Sendable, CaseIterable, Encodable {
+public enum PrescriptionStatus: String, Hashable, Sendable, CaseIterable, Codable {
   case active
   case onHold = "on-hold"
   case cancelled, completed
@@ -7,7 +7,7 @@ public enum PrescriptionStatus: String, Hashable, Sendable, CaseIterable, Encoda
   case stopped, draft, unknown
 }
 
-public enum PrescriptionEvent: String, Hashable, Sendable, CaseIterable, Encodable {
+public enum PrescriptionEvent: String, Hashable, Sendable, CaseIterable, Codable {
   /// Part of the item was dispensed.
   case dispensePart
   /// The item was fully dispensed.

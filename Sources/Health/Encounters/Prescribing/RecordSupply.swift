@@ -7,7 +7,7 @@ extension RecordDispense {
   ///
   /// The supply has happened, so it is accepted whatever the call's status and the patient's alerts. It gets the same
   /// warnings of allergies and other medicines as a dispense.
-  public struct Supply: EncounterOperation {
+  public struct Supply: EncounterOperation, Decodable {
     public static let name: String = "recordSupply"
     public static let traits: OperationTraits<Self> = OperationTraits(
       creates: [R4.MedicationDispense.type], readsAllergies: true, lifts: nil)

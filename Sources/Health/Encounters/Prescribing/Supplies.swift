@@ -7,7 +7,7 @@ import QuartetModel
 
 extension RecordDispense {
   /// An amount of a medicine, such as 14 of the unit `tablets`.
-  public struct Quantity: Hashable, Sendable, Encodable {
+  public struct Quantity: Hashable, Sendable, Codable {
     /// The amount as a FHIR Quantity.
     public let json: JSONValue
 

@@ -6,7 +6,7 @@ extension RecordDispense {
   ///
   /// The item keeps its status, because a pharmacy or patient may already have acted on the item being closed. If all
   /// dispenses of an open item are voided, the item returns to the pharmacy that it was first sent to.
-  public struct Voiding: EncounterOperation {
+  public struct Voiding: EncounterOperation, Decodable {
     public static let name: String = "voidDispense"
     public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
     public var dispense: ResourceID

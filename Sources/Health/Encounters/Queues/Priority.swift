@@ -152,7 +152,14 @@ public struct Priority: Hashable, Sendable, CustomStringConvertible {
   }
 }
 
-extension Priority: Encodable {
+extension Priority: Codable {
+  public init(from decoder: any Decoder) throws {
+    self = try decoder.parse("a priority") { (stored: String) -> Priority? in
+      let parts: [Substring] = stored.split(separator: "|")
+      return parts.count == 2 ? Priority(system: String(parts[0]), code: String(parts[1])) : nil
+    }
+  }
+
   public func encode(to encoder: any Encoder) throws {
     var container = encoder.singleValueContainer()
     try container.encode("\(system)|\(code)")

@@ -3,7 +3,7 @@ public import QuartetClient
 import QuartetModel
 
 /// The current contents of a queue, and the changes since the previous update.
-public struct QueueUpdate: Hashable, Sendable {
+public struct QueueUpdate: Hashable, Sendable, Encodable {
   /// The whole queue, in its order.
   public var items: [QueueItem]
   /// The items added since the previous update. In the first update, this is all items.

@@ -2,7 +2,7 @@ package import QuartetBase
 import QuartetJSON
 
 /// A task as a queue shows it: no word about the patient.
-public struct QueueItem: Hashable, Sendable {
+public struct QueueItem: Hashable, Sendable, Encodable {
   public var task: ResourceID
   public var encounter: ResourceID?
   public var status: TaskStatus
@@ -106,4 +106,9 @@ public struct QueueItem: Hashable, Sendable {
   public var isBeingHandedOver: Bool { lease?.isHeld == true && lease?.intent != nil }
   /// Seconds until it should have been answered; negative when it is late.
   public func secondsToBreach(at: Instant) -> Int64? { deadline.map { $0.seconds(since: at) } }
+
+  private enum CodingKeys: CodingKey {
+    case task, encounter, status, priorityCode, rank, clockStart, deadline, originalDeadline, isDueAgain, lease
+    case movedTo, isRankKnown, isStartKnown, isDamaged, label
+  }
 }

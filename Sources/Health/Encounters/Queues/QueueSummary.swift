@@ -4,7 +4,7 @@ import QuartetJSON
 import QuartetModel
 
 /// A summary of one non-empty queue.
-public struct QueueSummary: Hashable, Sendable {
+public struct QueueSummary: Hashable, Sendable, Encodable {
   public var nation: Nation
   /// The code of the service that owns the queue, as given in its tasks.
   public var service: String

@@ -12,7 +12,7 @@ extension R4 {
       self.json = json
     }
 
-    public enum Kind: String, Hashable, Sendable, CaseIterable, Encodable {
+    public enum Kind: String, Hashable, Sendable, CaseIterable, Codable {
       case dispatch, callback
     }
 
@@ -232,7 +232,7 @@ extension R4 {
 
 /// A claim for a time. Its number rises with each claim of the same item and never falls, so that a claimant who comes
 /// late, after another has claimed, is told apart and refused.
-public struct Lease: Hashable, Sendable {
+public struct Lease: Hashable, Sendable, Encodable {
   public var number: UInt64
   public var holder: String
   public var until: Instant
@@ -285,4 +285,6 @@ public struct Lease: Hashable, Sendable {
   }
 
   func isRunning(at: Instant) -> Bool { isHeld && at < until }
+
+  private enum CodingKeys: CodingKey { case number, holder, until, isHeld }
 }

@@ -1,5 +1,5 @@
 /// R4's Task.status, as far as dispatch and callbacks use it.
-public enum TaskStatus: String, Hashable, Sendable, CaseIterable, Encodable {
+public enum TaskStatus: String, Hashable, Sendable, CaseIterable, Codable {
   case draft, requested, received, accepted, rejected, ready, cancelled
   case inProgress = "in-progress"
   case onHold = "on-hold"

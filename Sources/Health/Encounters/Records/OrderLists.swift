@@ -4,7 +4,7 @@ public import QuartetJSON
 import QuartetModel
 
 /// A prescription item or appointment, with the details that a pharmacy or clinic needs to carry it out.
-public struct ListedOrder: Hashable, Sendable {
+public struct ListedOrder: Hashable, Sendable, Encodable {
   public var id: ResourceID
   /// The resource. If its call was relinked, it refers to the new patient, even if the stored resource does not yet.
   public var json: JSONValue

@@ -4,7 +4,7 @@ import QuartetModel
 import QuartetClient
 
 /// A version of a resource as it was read.
-public struct Found<Resource: R4Resource>: Hashable, Sendable {
+public struct Found<Resource: R4Resource>: Hashable, Sendable, Encodable {
   public var id: ResourceID
   public var resource: Resource
   public var version: UInt64
@@ -20,12 +20,14 @@ public struct Found<Resource: R4Resource>: Hashable, Sendable {
 }
 
 /// A version of a resource, without its body.
-public struct VersionNote: Hashable, Sendable {
+public struct VersionNote: Hashable, Sendable, Encodable {
   public var version: UInt64
   public var at: Instant
   public var request: Identifier
   /// SHA-256 over all bodies up to this version.
   public var chain: Digest
+
+  private enum CodingKeys: CodingKey { case version, at, request }
 }
 
 extension StoreContext {

@@ -3,7 +3,7 @@ import QuartetJSON
 
 /// An id that a source (a supplier's system or a server) uses for a resource. It is unique only within that source,
 /// because suppliers each number their patients from 1.
-public struct SourceID: Hashable, Sendable, Encodable {
+public struct SourceID: Hashable, Sendable, Codable {
   /// The source's name, or its base URL.
   public var source: String
   /// The FHIR resource type, such as `Patient`.
@@ -18,7 +18,7 @@ public struct SourceID: Hashable, Sendable, Encodable {
 }
 
 /// Maps a source system's id to a stored resource.
-public struct SourceLink: Hashable, Sendable, Encodable {
+public struct SourceLink: Hashable, Sendable, Codable {
   public var id: SourceID
   /// The resource's id in Quartet.
   public var record: ResourceID

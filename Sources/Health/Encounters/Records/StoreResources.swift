@@ -5,7 +5,7 @@ import QuartetBase
 ///
 /// A resource that replaces a stored one becomes its next version. One that is identical to the stored version is
 /// skipped. A patient record is never replaced by another person's, even if `replaces` is set.
-public struct StoreResources: EncounterOperation {
+public struct StoreResources: EncounterOperation, Decodable {
   public static let name = "storeResources"
   public static let traits: OperationTraits<Self> = OperationTraits(creates: [], readsAllergies: false, lifts: nil)
   public var nation: Nation
@@ -46,6 +46,14 @@ public struct StoreResources: EncounterOperation {
     self.resources = resources
     self.replaces = replaces
     self.links = links.isEmpty ? nil : links
+  }
+
+  public init(from decoder: any Decoder) throws {
+    let stored = try decoder.container(keyedBy: CodingKeys.self)
+    self.init(
+      at: try stored.decode(Nation.self, forKey: .nation), try stored.decode([JSONValue].self, forKey: .resources),
+      replaces: try stored.decode(Bool.self, forKey: .replaces),
+      links: try stored.decodeIfPresent([SourceLink].self, forKey: .links) ?? [])
   }
 
   public var home: Nation? { nation }

@@ -2,7 +2,7 @@ public import QuartetBase
 public import QuartetJSON
 
 /// A resource of any type.
-public struct StoredJSON: Hashable, Sendable {
+public struct StoredJSON: Hashable, Sendable, Encodable {
   public var type: String
   public var id: ResourceID
   public var nation: Nation

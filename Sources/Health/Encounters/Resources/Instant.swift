@@ -4,7 +4,7 @@ import QuartetBase
 ///
 /// It orders calls in a queue and starts a clock towards a target; it never orders writes of different nodes, which revisions
 /// do.
-public struct Instant: Hashable, Comparable, Sendable, Encodable {
+public struct Instant: Hashable, Comparable, Sendable, Codable {
   /// Since 1970-01-01T00:00:00Z; from there to the end of the year 9999, so that its text has one length and sorts.
   public let milliseconds: Int64
 
@@ -35,6 +35,10 @@ public struct Instant: Hashable, Comparable, Sendable, Encodable {
   private init(clamped: Int64) { milliseconds = clamped }
 
   public static func < (left: Self, right: Self) -> Bool { left.milliseconds < right.milliseconds }
+
+  public init(from decoder: any Decoder) throws {
+    self = try decoder.parse("milliseconds since 1970") { (stored: Int64) in Instant(milliseconds: stored) }
+  }
 
   public func encode(to encoder: any Encoder) throws {
     var container = encoder.singleValueContainer()

@@ -6,7 +6,7 @@ public import QuartetJSON
 public enum R4 {}
 
 /// A reading of one type of resource.
-public protocol R4Resource: Hashable, Sendable, Encodable {
+public protocol R4Resource: Hashable, Sendable, Codable {
   /// For example `Encounter`.
   static var type: String { get }
   /// The whole resource.
@@ -19,10 +19,11 @@ extension R4Resource {
   /// What the resource calls itself; nil before it has an id, or when that is none by FHIR.
   public var id: ResourceID? { json["id"]?.string.flatMap { ResourceID($0) } }
 
-  public func encode(to encoder: any Encoder) throws {
-    var container = encoder.singleValueContainer()
-    try container.encode(json.text())
+  public init(from decoder: any Decoder) throws {
+    self = try decoder.parse("a resource of type \(Self.type)") { (json: JSONValue) in Self(json: json) }
   }
+
+  public func encode(to encoder: any Encoder) throws { try json.encode(to: encoder) }
 
   /// The id of what a member refers to, if that is a resource of `type` in this store.
   func referenced(_ member: String, _ type: String) -> ResourceID? { json[member]?.referenced(type) }
@@ -143,7 +144,7 @@ struct LocalReference: Hashable {
 }
 
 /// A code of some system, as the caller chooses it.
-public struct Coding: Hashable, Sendable, Encodable {
+public struct Coding: Hashable, Sendable, Codable {
   public var system: String
   public var code: String
   public var display: String?
@@ -162,7 +163,12 @@ public struct Coding: Hashable, Sendable, Encodable {
   var concept: JSONValue { ["coding": [json]] }
 }
 
-extension JSONValue: Encodable {
+/// JSON is encoded as one string, because other encoders would not keep the order of members or the digits of numbers.
+extension JSONValue: Codable {
+  public init(from decoder: any Decoder) throws {
+    self = try decoder.parse("JSON") { (text: String) in try? JSONValue(parsing: text) }
+  }
+
   public func encode(to encoder: any Encoder) throws {
     var container = encoder.singleValueContainer()
     try container.encode(text())

@@ -7,7 +7,7 @@ import QuartetIdentifiers
 /// An id made here is a letter for the nation where the resource is at home, a hyphen, and 26 characters of Base32: so
 /// any id tells its keyspace. Imported resources keep the id they came with; for these the home has to be said or looked
 /// up (``EncounterStore/locate(_:_:near:timeout:)``).
-public struct ResourceID: Hashable, Comparable, Sendable, CustomStringConvertible, Encodable {
+public struct ResourceID: Hashable, Comparable, Sendable, CustomStringConvertible, Codable {
   /// As it stands in `id` and in references.
   public let text: String
   /// Where the resource is at home; nil when the id does not tell.
@@ -74,14 +74,22 @@ public struct ResourceID: Hashable, Comparable, Sendable, CustomStringConvertibl
   }
   public var description: String { text }
 
+  public init(from decoder: any Decoder) throws {
+    self = try decoder.parse("a resource's id") { (stored: String) -> ResourceID? in
+      let parts: [String] = stored.split(separator: "/", maxSplits: 1).map(String.init)
+      return parts.count == 2 ? Nation(parts[0]).flatMap { ResourceID(parts[1], at: $0) } : ResourceID(stored)
+    }
+  }
+
+  /// An imported id is written with its home, as in `wales/17`, because the id alone does not tell it.
   public func encode(to encoder: any Encoder) throws {
     var container = encoder.singleValueContainer()
-    try container.encode(text)
+    try container.encode(home.flatMap { isMadeHere ? nil : "\($0)/\(text)" } ?? text)
   }
 }
 
 /// A version of a resource.
-public struct VersionedID: Hashable, Sendable, CustomStringConvertible {
+public struct VersionedID: Hashable, Sendable, Codable, CustomStringConvertible {
   /// For example `Encounter`.
   public var type: String
   public var id: ResourceID

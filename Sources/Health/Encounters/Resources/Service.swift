@@ -1,7 +1,7 @@
 public import QuartetBase
 
 /// A service that does the work: where it stands, and its code in the organisation data service (ODS).
-public struct Service: Hashable, Sendable, Encodable, CustomStringConvertible {
+public struct Service: Hashable, Sendable, Codable, CustomStringConvertible {
   /// Whose keyspace holds what the service begins.
   public var nation: Nation
   /// 3 to 10 of `A-Z` and `0-9`.
@@ -15,6 +15,11 @@ public struct Service: Hashable, Sendable, Encodable, CustomStringConvertible {
     self.code = code
   }
 
+  public init(from decoder: any Decoder) throws {
+    struct Fields: Decodable { let nation: Nation, code: String }
+    self = try decoder.parse("a service") { (stored: Fields) in Service(stored.nation, stored.code) }
+  }
+
   static func isCode(_ text: String) -> Bool {
     (3...10).contains(text.utf8.count)
       && text.utf8.allSatisfy { (0x30...0x39).contains($0) || (0x41...0x5A).contains($0) }
@@ -24,7 +29,7 @@ public struct Service: Hashable, Sendable, Encodable, CustomStringConvertible {
 }
 
 /// An ambulance, a car, a response team, as its service calls it.
-public struct Unit: Hashable, Sendable, Encodable, CustomStringConvertible {
+public struct Unit: Hashable, Sendable, Codable, CustomStringConvertible {
   public var service: Service
   /// 1 to 16 of `A-Z`, `0-9` and `-`.
   public let callsign: String
@@ -41,7 +46,12 @@ public struct Unit: Hashable, Sendable, Encodable, CustomStringConvertible {
     self.callsign = callsign
   }
 
+  public init(from decoder: any Decoder) throws {
+    struct Fields: Decodable { let service: Service, callsign: String }
+    self = try decoder.parse("a unit") { (stored: Fields) in Unit(stored.callsign, of: stored.service) }
+  }
+
   public var description: String { "\(service.code)/\(callsign)" }
 }
 
-extension Nation: Encodable {}
+extension Nation: Codable {}

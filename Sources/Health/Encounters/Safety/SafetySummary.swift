@@ -9,7 +9,7 @@ extension PatientRecord {
   /// The summary lists recorded facts and makes no clinical judgement. An empty list means that nothing is recorded in
   /// Quartet, or that the part could not be read (see ``gaps``). In particular, it never rules out an allergy. **This
   /// is patient data**: show it, but never log it.
-  public struct SafetySummary: Hashable, Sendable {
+  public struct SafetySummary: Hashable, Sendable, Encodable {
     /// How far back ``medicines`` and ``calls`` reach.
     public static let recentDays: Int64 = 90
     /// The maximum number of allergies or items that warnings list. Warnings are stored in the request record, which
@@ -81,12 +81,30 @@ extension PatientRecord {
       gaps =
         gaps.filter { $0.part == .allergies } + [Part.alerts, .medicines, .calls].map { Gap(part: $0, reason: reason) }
     }
+
+    private enum CodingKeys: CodingKey {
+      case patient, allergyStatus, allergies, alerts, flags, medicines, calls, danger, possibleRecords, gaps
+    }
+
+    public func encode(to encoder: any Encoder) throws {
+      var fields = encoder.container(keyedBy: CodingKeys.self)
+      try fields.encodeIfPresent(patient, forKey: .patient)
+      try fields.encode(allergyStatus, forKey: .allergyStatus)
+      try fields.encode(allergies, forKey: .allergies)
+      try fields.encode(alerts, forKey: .alerts)
+      try fields.encode(flags, forKey: .flags)
+      try fields.encode(medicines, forKey: .medicines)
+      try fields.encode(calls, forKey: .calls)
+      try fields.encodeIfPresent(danger, forKey: .danger)
+      try fields.encode(possibleRecords, forKey: .possibleRecords)
+      try fields.encode(gaps, forKey: .gaps)
+    }
   }
 }
 
 extension PatientRecord.SafetySummary {
   /// The status of one allergy, or of a patient's allergies overall. Later versions may add values.
-  public struct AllergyStatus: Hashable, Sendable, CustomStringConvertible {
+  public struct AllergyStatus: Hashable, Sendable, CustomStringConvertible, Encodable {
     public let name: String
     /// A sentence to display when this is the status of a whole summary.
     public let text: String
@@ -105,9 +123,11 @@ extension PatientRecord.SafetySummary {
       name: "nothing-recorded", text: "Nothing about allergies is recorded here: ask the patient.")
 
     public var description: String { name }
+
+    public func encode(to encoder: any Encoder) throws { try name.encode(to: encoder) }
   }
 
-  public struct Allergy: Hashable, Sendable {
+  public struct Allergy: Hashable, Sendable, Encodable {
     public var resource: StoredJSON
     /// The patient record that the allergy belongs to.
     public var record: ResourceID
@@ -136,7 +156,7 @@ extension PatientRecord.SafetySummary {
   }
 
   /// A flag, a medicine or a call.
-  public struct Entry: Hashable, Sendable {
+  public struct Entry: Hashable, Sendable, Encodable {
     public var resource: StoredJSON
     /// The patient record that the resource belongs to.
     public var record: ResourceID
@@ -154,7 +174,7 @@ extension PatientRecord.SafetySummary {
   }
 
   /// A section of the summary. Later versions may add more.
-  public struct Part: Hashable, Sendable, CustomStringConvertible {
+  public struct Part: Hashable, Sendable, CustomStringConvertible, Encodable {
     public let name: String
 
     public static let allergies: Self = Self(name: "allergies")
@@ -164,10 +184,12 @@ extension PatientRecord.SafetySummary {
     public static let calls: Self = Self(name: "calls")
 
     public var description: String { name }
+
+    public func encode(to encoder: any Encoder) throws { try name.encode(to: encoder) }
   }
 
   /// A notice that one part of the summary may be incomplete. It contains no patient data.
-  public struct Gap: Hashable, Sendable, CustomStringConvertible {
+  public struct Gap: Hashable, Sendable, CustomStringConvertible, Encodable {
     public var part: Part
     public var reason: String
 

@@ -71,7 +71,7 @@ package struct SourceAdoption: Sendable {
         // Record the adopter before the first id, so that an interrupted run cannot leave the source with two callers.
         if !isPlan, !isUndo, adopter == nil, !own.isEmpty {
           _ = try await system.put(
-            .adopter(of: source), Array(sender.caller.utf8), options: WriteOptions(timeout: timeout))
+            Key.adopter(of: source), Array(sender.caller.utf8), options: WriteOptions(timeout: timeout))
           adopter = sender.caller
         }
         if !isPlan { try await write(pending, in: nation) }

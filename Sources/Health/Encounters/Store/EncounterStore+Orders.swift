@@ -5,7 +5,7 @@ extension EncounterStore {
   public func rebook(_ rebooking: RebookAppointment, as request: Request) async throws(EncounterError)
     -> Performed<Written>
   {
-    try await context.rebook(rebooking, as: request)
+    try await perform(rebooking, as: request)
   }
 
   /// Slots of a healthcare service that begin in `from` up to, not including, `before`, in order.

@@ -6,7 +6,7 @@ extension EncounterStore {
   public func merge(_ merging: MergePatients, as request: Request) async throws(EncounterError)
     -> Performed<VersionedID>
   {
-    try await context.merge(merging, as: request)
+    try await perform(merging, as: request)
   }
 
   /// Finds the people who have one of a patient's national numbers, or who match in at least three of the five

@@ -23,7 +23,7 @@ extension EncounterStore {
 
   /// The same as ``perform(_:as:)``.
   public func mutualAid(_ aid: MutualAid, as request: Request) async throws(EncounterError) -> Performed<VersionedID> {
-    try await context.mutualAid(aid, as: request)
+    try await perform(aid, as: request)
   }
 
   /// Returns a service's units that are allocated to a task, ordered by callsign. Quartet keeps no list of free units.

@@ -48,7 +48,11 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   public func perform<Work: EncounterOperation>(_ operation: Work, as request: Request) async throws(EncounterError)
     -> Performed<Work.Result>
   {
-    try await context.perform(operation, as: request)
+    var request = request
+    if ArgumentDigest.hasExcessiveMarks(operation) {
+      request.refusal = .invalid("text", "a text of the operation \(CombiningMarks.problem)")
+    }
+    return try await context.perform(operation, as: request)
   }
 
   /// Returns a copy of this store whose lists and feeds call `report` for each corrupt row that they find.

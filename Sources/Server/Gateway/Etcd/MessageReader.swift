@@ -10,7 +10,7 @@ struct MessageReader {
   private var taken: [Bool]
 
   /// The largest transaction has fewer than 6,000 values.
-  private static let limits = JSONLimits(depthMax: 32, valuesMax: 10_000)
+  private static let limits = JSONLimits.input(depthMax: 32, valuesMax: 10_000)
   private static let messagesMax: Int = 128
 
   init(_ value: JSONValue, path: String = "") throws(GatewayError) {

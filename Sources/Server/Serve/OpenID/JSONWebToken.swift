@@ -48,7 +48,7 @@ struct JSONWebToken {
 
   /// Decodes a JSON object. The parser refuses duplicate members, and any encoding but UTF-8.
   private static func object(_ part: ArraySlice<UInt8>) -> JSONValue? {
-    let value: JSONValue? = Base64URL.decode(part).flatMap { try? JSONValue(parsing: $0) }
+    let value: JSONValue? = Base64URL.decode(part).flatMap { try? JSONValue(parsing: $0, limits: .input) }
     return value?.members == nil ? nil : value
   }
 }

@@ -105,7 +105,7 @@ extension HTTPRequest {
     guard (query ?? "").utf8.count <= RequestContext.urlBytesMax else {
       throw .tooMuch("a query or condition must be at most \(RequestContext.urlBytesMax) bytes")
     }
-    guard let items = queryItems else { throw .badRequest("the query is not percent-encoded UTF-8") }
+    guard let items = queryItems else { throw .badRequest("the query \(PercentEncoding.problem)") }
     return items
   }
 

@@ -20,7 +20,7 @@ extension Replicas {
     groups[slot].isApplying = true
     groups[slot].applyBegan = now
     // A write is charged its real work even if its caller has gone.
-    let (awaited, charged) = (groups[slot].proposals.first, groups[slot].unapplied.firstIndex)
+    let (awaited, charged) = (groups[slot].proposals.first, groups[slot].admission.firstIndex)
     var batch = ApplyBatch(group: groups[slot].group, entries: entries, resultsFrom: awaited.map { min($0, charged ?? $0) } ?? charged)
     batch.wantsKeys = groups[slot].watches.isInUse
     batch.isHeld = groups[slot].commits.holds(entries, at: now)

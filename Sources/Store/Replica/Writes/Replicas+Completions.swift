@@ -47,7 +47,7 @@ extension Replicas {
         reply(slot, client, failure, into: &effects)
       }
     }
-    groups[slot].mayAdmitMore = true
+    groups[slot].admission.noteRoom()
   }
 
   /// Tells the state thread how far it may delete compacted rows.

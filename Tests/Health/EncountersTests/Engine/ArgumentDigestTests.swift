@@ -1,3 +1,4 @@
+import FoundationEssentials
 import QuartetBase
 import QuartetJSON
 import QuartetSystem
@@ -129,6 +130,54 @@ import Testing
     }
     for line in lines where !golden.contains(line) { Issue.record("the golden file lacks: \(line)") }
     for line in golden where !lines.contains(line) { Issue.record("no sample gives: \(line)") }
+  }
+
+  @Test("every public operation can be stored, and comes back with the same digest, home and properties")
+  func stored() throws {
+    func restored<Work: EncounterOperation & Decodable>(_ work: Work) throws -> any EncounterOperation {
+      try JSONDecoder().decode(Work.self, from: JSONEncoder().encode(work))
+    }
+    let imported = CancelItem(try #require(ResourceID("17", at: .wales)), reason: "why")
+    let stored = (Self.samples + [imported]).compactMap { $0 as? any EncounterOperation & Decodable }
+    #expect(stored.count > 50)
+    for sample in stored where !(sample is StoreResources) {
+      let copy = try restored(sample)
+      #expect(ArgumentDigest.of(copy) == ArgumentDigest.of(sample) && copy.home == sample.home)
+      #expect("\(copy)" == "\(sample)")
+    }
+    let storing = StoreResources(at: .wales, [["resourceType": "Basic", "id": "1"]], replaces: true)
+    #expect(ArgumentDigest.of(try restored(storing)) == ArgumentDigest.of(storing))
+    #expect(throws: DecodingError.self) {
+      try JSONDecoder().decode(Service.self, from: Data(#"{"nation":1,"code":"a/b"}"#.utf8))
+    }
+  }
+
+  @Test("a stored request is no longer new, and an encoded summary has the allergies")
+  func storedRequest() async throws {
+    let ward = Ward()
+    var request = ward.request()
+    request.isFromPaper = true
+    var first = request
+    (first.isNew, request.isNew) = (true, false)
+    #expect(try JSONDecoder().decode(Request.self, from: JSONEncoder().encode(first)) == request)
+
+    let opened = try await ward.openCall()
+    try await ward.run(RecordAllergy(Ward.allergy, of: opened.patient))
+    let summary = try await ward.store.safetySummary(of: opened.encounter.id)
+    let json = try JSONValue(parsing: Array(JSONEncoder().encode(summary)))
+    #expect(json["allergyStatus"] == "active" && json["allergies"]?[0]?["text"]?.string == summary.allergies[0].text)
+  }
+
+  @Test("an operation with 31 combining marks in a row is refused")
+  func hostileText() async throws {
+    let ward = Ward()
+    let call = try await ward.openCall().encounter.id
+    func amend(marks: Int) async throws {
+      let note = "a" + String(repeating: "\u{301}", count: marks)
+      try await ward.store.perform(AmendEncounter(call, note: note), as: ward.request())
+    }
+    try await amend(marks: 30)
+    #expect(await #expect(throws: EncounterError.self) { try await amend(marks: 31) }?.code == .invalid)
   }
 
   @Test("every operation in the sources has a sample")

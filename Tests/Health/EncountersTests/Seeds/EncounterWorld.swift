@@ -214,7 +214,9 @@ extension MemoryKeyspace {
   }
 
   fileprivate func carriedOut(_ transaction: Transaction) async -> (TransactionResult, Revision) {
-    guard let reply = try? await self.transaction(transaction) else { preconditionFailure("it is a valid transaction") }
+    guard let reply = try? await self.transaction(transaction, options: WriteOptions(includingReserved: true)) else {
+      preconditionFailure("it is a valid transaction")
+    }
     return (reply.value, reply.revision)
   }
 }

@@ -3,7 +3,7 @@ import QuartetClient
 
 extension EncounterFound {
   /// One page of the calls of a period.
-  public struct Page: Hashable, Sendable {
+  public struct Page: Hashable, Sendable, Encodable {
     public var encounters: [EncounterFound] = []
     /// The cursor of the next page, or nil on the last one. A page can be short or empty without being the last.
     public var next: String?

@@ -1,6 +1,6 @@
 /// The result of checking a patient's recent calls, by the rules of the NHS Repeat Caller Service.
-public struct RepeatCaller: Hashable, Sendable {
-  public enum Answer: String, Hashable, Sendable, CaseIterable {
+public struct RepeatCaller: Hashable, Sendable, Encodable {
+  public enum Answer: String, Hashable, Sendable, CaseIterable, Encodable {
     /// Fewer than two earlier calls.
     case no
     /// Two or more earlier calls match on the verified NHS, CHI or H&C number, or on four of the five demographic

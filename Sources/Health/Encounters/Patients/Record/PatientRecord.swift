@@ -4,7 +4,7 @@ import QuartetJSON
 import QuartetModel
 
 /// Everything that belongs to one person, in all four nations.
-public struct PatientRecord: Hashable, Sendable {
+public struct PatientRecord: Hashable, Sendable, Encodable {
   /// The id of the person's patient record. After a merge, this is the surviving record.
   public var patient: ResourceID
   /// The person's patient records and all their resources, sorted by nation, type and id. Includes resources that were
@@ -21,6 +21,8 @@ public struct PatientRecord: Hashable, Sendable {
   /// Each resource with its owner. Unlike ``resources``, this includes resources of records that are only possible
   /// matches.
   var entries: [RecordEntry] = []
+
+  private enum CodingKeys: CodingKey { case patient, resources, doubtful, warnings }
 }
 
 /// A resource, with the patient record that owns it and whether that record is certainly the patient's.
