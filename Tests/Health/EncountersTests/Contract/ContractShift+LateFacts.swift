@@ -19,7 +19,7 @@ extension ContractShift {
   }
 
   @discardableResult
-  private func accepted<Work: EncounterOperation>(_ work: Work, as role: ShiftDesks.Role) async throws -> Work.Result {
+  func accepted<Work: EncounterOperation>(_ work: Work, as role: ShiftDesks.Role) async throws -> Work.Result {
     do { return try await perform(work, as: role) } catch let refused as Refused {
       throw Violation(property: .lateFacts, detail: "\(Work.name) was refused: \(refused.error)")
     }

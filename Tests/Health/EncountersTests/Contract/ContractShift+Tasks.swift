@@ -18,6 +18,7 @@ extension ContractShift {
       try await perform(AllocateUnit(vehicle, to: job.id, lease: lease(of: job)), as: .dispatch)
       (job.unit, job.lease, job.cleared) = (vehicle, nil, nil)
       job.sent.append((vehicle, job.id, at))
+      if random.oneIn(3) { try await enterAndWithdraw(pick([.mobile, .onScene]), of: vehicle, on: job) }
     case .unitStatus: try await report(pick([.onScene, .clear]), on: pickJob(ambulances.filter { !$0.isWaiting }))
     case .upgrade:
       let job = try pickJob(ambulances)
@@ -145,6 +146,17 @@ extension ContractShift {
     if status == .clear, job.isOpen { (job.cleared, job.unit) = ((job.unit!, at), nil) }
     if status == .onScene { (job.isOnScene, job.isUnitOnScene) = (true, true) }
     if status == .onScene, job.service.nation == job.call.nation { job.call.isAttendedSinceTriage = true }
+  }
+
+  /// Enters a status by mistake, and withdraws it. The record stays as it was, so the properties check that no view
+  /// keeps a trace of the status.
+  private func enterAndWithdraw(_ status: UnitStatus, of vehicle: Unit, on job: Job) async throws {
+    let before = try await store.read(R4.Task.self, job.id, timeout: Self.patience).resource
+    try await perform(UpdateUnitStatus(vehicle, on: job.id, status), as: .dispatch)
+    try await accepted(WithdrawUnitStatus(vehicle, on: job.id, status), as: .dispatch)
+    let after = try await store.read(R4.Task.self, job.id, timeout: Self.patience).resource
+    let isUnchanged = (after.status, after.unitStatus, after.lead) == (before.status, before.unitStatus, before.lead)
+    try require(.lateFacts, isUnchanged, "the withdrawn status '\(status)' still counts")
   }
 
   private func handOver(_ job: Job, to service: Service) async throws {
