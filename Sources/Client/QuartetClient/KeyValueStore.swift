@@ -223,12 +223,22 @@ extension KeyValueStore {
     return reply.map { _ in History(items: items, more: more) }
   }
 
-  /// What became of a request that was sent with this id and ``WriteOptions/keepFor``, by whichever process. Any node
-  /// answers. `notRemembered`: it was not applied up to now, or its memory has expired.
+  /// What became of a write, `transact` or `update` that any process sent with this idempotency key. Any node answers.
+  /// `notRemembered`: it was not applied up to now, or its memory has expired.
   public func outcome(
     of request: any IdempotencyKey, options: ReadOptions = .standard
   ) async throws(QuartetError) -> Reply<RememberedOutcome> {
-    let reply = try await read(.outcome(request.asIdentifier), options: options)
+    let begun = Clock.now()
+    var search = OutcomeSearch(request)
+    while true {
+      let reply = try await outcome(under: search.id, options: options.left(since: begun))
+      if search.ends(with: reply.value) { return reply }
+    }
+  }
+
+  /// Looks up exactly one request id.
+  func outcome(under id: Identifier, options: ReadOptions) async throws(QuartetError) -> Reply<RememberedOutcome> {
+    let reply = try await read(.outcome(id), options: options)
     guard case .outcome(let outcome) = reply.value else { throw .mismatch(reply) }
     return try reply.map { _ throws(QuartetError) in try RememberedOutcome(outcome, node: reply.origin.node) }
   }

@@ -111,9 +111,14 @@ public struct StaleView<Store: KeyValueStore>: Sendable {
   public func outcome(
     of request: any IdempotencyKey, options: ReadOptions = .standard
   ) async throws(QuartetError) -> StaleReply<RememberedOutcome> {
-    let reply = try await store.readStale(.outcome(request.asIdentifier), within: bound, options: options)
-    guard case .outcome(let outcome) = reply.staleValue else { throw .mismatch(reply) }
-    return try reply.map { _ throws(QuartetError) in try RememberedOutcome(outcome, node: reply.origin.node) }
+    let begun = Clock.now()
+    var search = OutcomeSearch(request)
+    while true {
+      let reply = try await store.readStale(.outcome(search.id), within: bound, options: options.left(since: begun))
+      guard case .outcome(let stored) = reply.staleValue else { throw .mismatch(reply) }
+      let outcome = try RememberedOutcome(stored, node: reply.origin.node)
+      if search.ends(with: outcome) { return reply.map { _ in outcome } }
+    }
   }
 }
 

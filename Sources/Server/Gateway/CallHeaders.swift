@@ -30,6 +30,9 @@ struct CallHeaders: Hashable, Sendable {
       self.keepFor = keepFor.map(Interval.seconds) ?? limits.keepFor
     } else if keepFor != nil {
       throw .invalid("header 'x-keep-for-seconds' needs 'x-request-id'")
+    } else if headers["idempotency-key"] != nil {
+      // Its sender would retry in the belief that a repeat is recognised.
+      throw .invalid("header 'idempotency-key' is not supported: send the key as 'x-request-id'")
     }
     if let text = try Self.single("x-correlation-id", headers) {
       correlation = try Self.identifier("x-correlation-id", text)

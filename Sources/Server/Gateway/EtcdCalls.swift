@@ -245,10 +245,9 @@ struct EtcdCalls: Sendable {
   }
 
   func outcome(of request: Identifier) async throws(GatewayError) -> JSONValue {
-    let (value, origin, _) = try await read(.outcome(request), serializable: false, notBefore: .zero)
-    guard case .outcome(let outcome) = value else { throw .mismatch(.notApplied) }
     do throws(QuartetError) {
-      return EtcdAnswer.outcome(try RememberedOutcome(outcome, node: origin.node), origin)
+      let reply = try await store.outcome(of: request, options: ReadOptions(timeout: deadline.remaining))
+      return EtcdAnswer.outcome(reply.value, reply.origin)
     } catch {
       throw GatewayError(error)
     }

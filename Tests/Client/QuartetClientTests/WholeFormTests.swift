@@ -48,6 +48,26 @@ struct WholeFormTests {
     #expect(error?.code == .requestReused && error?.outcome == .notApplied && store.rows.map(\.key) == ["issued"])
   }
 
+  @Test("The outcome of an update is found under its idempotency key, after any number of conflicts", arguments: 0...3)
+  func outcomeOfUpdate(conflicts: Int) async throws {
+    struct GivenUp: Error {}
+    var attempts = 0
+    func update(givingUp: Bool) async throws -> Revision {
+      try await store.transact(request: "order-17") { draft in
+        _ = try await draft.get("stock")
+        attempts += 1
+        if attempts <= conflicts { try await store.put("stock", "other") } else if givingUp { throw GivenUp() }
+        draft.put("stock", "own")
+      }.revision
+    }
+    await #expect(throws: GivenUp.self) { try await update(givingUp: true) }
+    #expect(try await store.outcome(of: "order-17").value == .notRemembered)
+    let revision = try await update(givingUp: false)
+    let outcome = try await store.outcome(of: "order-17").value
+    guard case .applied(revision, true, _, _) = outcome else { throw GivenUp() }
+    #expect(try await store.stale(maxAge: .seconds(3_600)).outcome(of: "order-17").staleValue == outcome)
+  }
+
   @Test("A named key is remembered for 96 hours, a generated one for an hour, and an empty one is refused")
   func keepFor() async throws {
     let keys: [(key: any IdempotencyKey, isNamed: Bool)] = [

@@ -167,6 +167,7 @@ import Testing
       ["X-Request-ID": "a", "X-Keep-For-Seconds": "604801"], ["X-Request-ID": "a", "X-Keep-For-Seconds": "0"],
       ["X-Timeout-Ms": "0"], ["X-Timeout-Ms": "60001"], ["X-Timeout-Ms": "-5"], ["X-Max-Age-Ms": "soon"],
       ["X-Request-ID": "a", "x-request-id": "b"], ["X-Actor": String(repeating: "x", count: 256)],
+      ["Idempotency-Key": "a"],
     ] as [HTTPHeaders])
   func badHeaders(headers: HTTPHeaders) async {
     let cluster = FakeCluster()

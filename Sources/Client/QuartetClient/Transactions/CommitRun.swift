@@ -115,15 +115,7 @@ struct CommitRun: Sendable {
 
   private var attemptID: Identifier { id(of: attempt) }
 
-  /// The id keeps the start of the key, so that both sort by the minute in which the key was made.
-  private func id(of attempt: UInt64) -> Identifier {
-    guard let key = idempotency?.key else { return .zero }
-    var hasher = SHA256()
-    for number in [key.high, key.low, attempt] { hasher.update(number) }
-    let bytes: [UInt8] = hasher.finish().bytes
-    func number(_ places: Range<Int>) -> UInt64 { bytes[places].reduce(0) { $0 << 8 | UInt64($1) } }
-    return Identifier(high: (key.high >> 32) << 32 | number(0..<4) | 1, low: number(4..<12))
-  }
+  private func id(of attempt: UInt64) -> Identifier { idempotency?.key.attempt(attempt) ?? .zero }
 
   /// Skips the attempts that are remembered as failed. Returns the one that succeeded, if there is one.
   private nonisolated(nonsending) mutating func earlierCommit<Result>() async throws(QuartetError)
@@ -131,7 +123,7 @@ struct CommitRun: Sendable {
   {
     while idempotency != nil {
       let reply: Reply<RememberedOutcome>
-      do { reply = try await store.outcome(of: attemptID, options: readOptions) } catch { throw failure(error) }
+      do { reply = try await store.outcome(under: attemptID, options: readOptions) } catch { throw failure(error) }
       switch reply.value {
       case .notRemembered: return nil
       case .applied(let revision, true, let logTime, _):

@@ -51,8 +51,7 @@ extension KeyValueStore {
   ///
   /// - Parameters:
   ///   - request: the idempotency key. Store it before the first call, and use it for nothing else: a different
-  ///     closure under the same key is taken for a repeat. To learn what became of it, call this again:
-  ///     ``outcome(of:options:)`` does not know it.
+  ///     closure under the same key is taken for a repeat.
   ///   - keepFor: for how long after the first attempt a repeat is recognised, as in ``WriteOptions/keepFor``.
   ///   - fence: a lock's ``KeyLock/fence``, which must hold at the commit.
   ///   - timeout: limits all attempts together. If it is nil, each read and write has the client's timeout.

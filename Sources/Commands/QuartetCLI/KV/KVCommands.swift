@@ -110,8 +110,7 @@ enum KVCommands {
     discussion: """
       Works for requests sent with --request-id (or X-Request-ID over HTTP), from any node, even if the sender is \
       gone. Exit code 1 means that the request was refused and changed nothing, or that the cluster has no record of \
-      it. A request has no record if it has not been applied yet, or if its idempotency key has expired. \
-      Swift's transact and update leave no record under their key: call them again instead.
+      it. A request has no record if it has not been applied yet, or if its idempotency key has expired.
       """,
     arguments: [ArgumentSpec("REQUEST-ID", "The request's idempotency key.")], options: reading,
     examples: [.init("quartet kv outcome order-17", "Show whether the request was applied, and at which revision.")],

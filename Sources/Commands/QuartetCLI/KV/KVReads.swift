@@ -175,6 +175,7 @@ struct KVReads {
         } else if let age = answer.ageText {
           console.say(age)
         }
+        if answer.value.more, !invocation.isJSON { console.say("more keys follow beyond --limit") }
         // A long listing has pushed the first hint off the screen.
         if isBeyondPrefix, limit - left > 20 { console.say(Self.openRangeHint) }
         if count == 0, !invocation.isJSON {
@@ -247,12 +248,11 @@ struct KVReads {
     let names = invocation.has("--keyspace") ? [invocation.keyspaceName] : ClusterDescription.standardKeyspaces
     let answer =
       if names.count == 1 {
-        try await invocation.withKeyspace { store in try await ask(.outcome(request), freshness, of: store) }
+        try await invocation.withKeyspace { store in try await lookUp(request, freshness, in: store) }
       } else {
         try await invocation.withClient { client, _ in try await seek(request, in: names, freshness, client) }
       }
-    guard case .outcome(let told) = answer.value else { throw Self.mismatch }
-    let outcome = try RememberedOutcome(told, node: answer.origin.node)
+    let outcome = answer.value
     if invocation.isJSON {
       console.json(.object(answer.members + Self.members(outcome, askedOf: names)))
     } else {
@@ -294,17 +294,28 @@ struct KVReads {
     ]
   }
 
+  private func lookUp(
+    _ request: Identifier, _ freshness: Freshness, in store: some KeyValueStore
+  ) async throws(QuartetError) -> Answer<RememberedOutcome> {
+    if let bound = freshness.bound {
+      let reply = try await store.stale(maxAge: bound.maxAge).outcome(of: request, options: freshness.options)
+      return Answer(value: reply.staleValue, origin: reply.origin, age: reply.age, isAgeLeast: reply.isAgeLeast)
+    }
+    let reply = try await store.outcome(of: request, options: freshness.options)
+    return Answer(value: reply.value, origin: reply.origin)
+  }
+
   /// The first keyspace's answer that knows the request, else the last one's. "Not remembered" is said only when every one
   /// of them has said so.
   private func seek(
     _ request: Identifier, in names: [String], _ freshness: Freshness, _ client: QuartetClient
-  ) async throws -> Answer<ReadResult.Value> {
-    var last: Answer<ReadResult.Value>?
+  ) async throws -> Answer<RememberedOutcome> {
+    var last: Answer<RememberedOutcome>?
     var failure: QuartetError?
     for name in names {
       do throws(QuartetError) {
-        let answer = try await ask(.outcome(request), freshness, of: client.keyspace(name))
-        if case .outcome(.applied) = answer.value { return answer }
+        let answer = try await lookUp(request, freshness, in: client.keyspace(name))
+        if answer.value != .notRemembered { return answer }
         last = answer
       } catch {
         failure = failure ?? error

@@ -38,7 +38,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   package init(_ context: StoreContext) { self.context = context }
 
   /// Returns a nation's keyspace with its values opened, as an export needs it. All operations go through this too.
-  public func store(of nation: Nation) -> EncryptedKeyspace { context.store(of: nation) }
+  package func store(of nation: Nation) -> EncryptedKeyspace { context.store(of: nation) }
 
   /// Carries out an operation once.
   ///
