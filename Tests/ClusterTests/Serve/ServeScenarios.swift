@@ -86,7 +86,8 @@ extension ClusterScenarios {
         stamps.map(\.writer.description) == ["b/token/desk via a/service/serve", "b/token/handler via a/service/serve"])
       let atNode = try await RawConnection.http(
         lab.nodes[0].http, "/keyspaces/england/v3/kv/put", body: #"{"key":"ci9UYXNrLzE="}"#,
-        header: "authorization: Bearer \(desk.token ?? "")", as: #require(lab.certificates).person)
+        header: "authorization: Bearer \(desk.token ?? "")\r\nx-including-reserved: true",
+        as: #require(lab.certificates).person)
       #expect(atNode.text.hasPrefix("HTTP/1.1 403"))
       return task
     }
