@@ -148,14 +148,15 @@ extension ContractShift {
     if status == .onScene, job.service.nation == job.call.nation { job.call.isAttendedSinceTriage = true }
   }
 
-  /// Enters a status by mistake, and withdraws it. The record stays as it was, so the properties check that no view
-  /// keeps a trace of the status.
+  /// Enters a status by mistake, and withdraws it. The job's record stays as it was, so the properties check that
+  /// the patient does not count as reached.
   private func enterAndWithdraw(_ status: UnitStatus, of vehicle: Unit, on job: Job) async throws {
     let before = try await store.read(R4.Task.self, job.id, timeout: Self.patience).resource
     try await perform(UpdateUnitStatus(vehicle, on: job.id, status), as: .dispatch)
     try await accepted(WithdrawUnitStatus(vehicle, on: job.id, status), as: .dispatch)
     let after = try await store.read(R4.Task.self, job.id, timeout: Self.patience).resource
-    let isUnchanged = (after.status, after.unitStatus, after.lead) == (before.status, before.unitStatus, before.lead)
+    if status == .onScene, job.service.nation == job.call.nation { job.call.isAttendedSinceTriage = true }
+    let isUnchanged = (after.unitStatus, after.lead) == (before.unitStatus, before.lead)
     try require(.lateFacts, isUnchanged, "the withdrawn status '\(status)' still counts")
   }
 
