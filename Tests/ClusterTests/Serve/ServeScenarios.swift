@@ -121,7 +121,7 @@ extension ClusterScenarios {
       }
       try await lab.does("token", "revoke", "desk")
       // The cluster or the rules file may reach the server first.
-      #expect(try await board.end().text.contains(/\{"end":"the (token is unknown or revoked|cluster knows the token)/))
+      #expect(try await board.end().text.contains(/\{"end":"the token is (unknown or )?revoked/))
       #expect(try await desk.send("GET", task).status == 401)
     }
 

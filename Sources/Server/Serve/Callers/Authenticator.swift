@@ -211,7 +211,8 @@ final class Authenticator: Sendable {
     if let file {
       // The names must match, or a node could give this secret another holder's name and roles.
       guard let approved = file.rules.tokens[hash], approved.principal == token.principal else {
-        throw .invalidToken("the cluster knows the token, but \(AuthenticatedCaller.notDeployed)")
+        // A revocation can reach the file before it reaches this server's copy of the cluster's rules.
+        throw .invalidToken("the token is revoked, or else it is new, and \(AuthenticatedCaller.notDeployed)")
       }
       if approved.expires.milliseconds < expires.milliseconds { expires = approved.expires }
     }
