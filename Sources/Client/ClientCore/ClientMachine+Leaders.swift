@@ -218,7 +218,7 @@ extension ClientMachine {
     guard let oldest = [firstDue, firstSent].compactMap({ $0 }).min() else { return }
 
     let silence = now - max(nodes[node].lastHeard, oldest)
-    if silence >= configuration.deadAfter {
+    if silence >= configuration.deadAfter, silence >= configuration.hedgeAfter + longestUpload(to: node) {
       noteUnreachable(nodes[node].link)
       return drop(node, "no response for \(silence)", at: now, into: &effects)
     }

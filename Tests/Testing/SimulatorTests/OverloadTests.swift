@@ -24,7 +24,10 @@ struct OverloadTests {
     #expect(run.heavyRead == nil || tally.heavyReadShare >= 0.5, context)
   }
 
-  @Test("At twice a link's capacity, the writes that are answered in time use four fifths of it", arguments: seeds)
+  /// In the further seeds, each write takes a second to cross the link.
+  @Test(
+    "At twice a link's capacity, the writes that are answered in time use four fifths of it",
+    arguments: seeds + [3_790_126_955, 2_920_144_853, 3_140_275_934])
   func slowLink(seed: UInt64) throws {
     let run = try OverloadRun(seed: seed)
     let (share, failures, setting) = try run.runOnSlowLink(for: .seconds(12))
