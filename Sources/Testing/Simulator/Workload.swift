@@ -26,7 +26,7 @@ struct Workload {
   /// Of every keyspace, in order.
   let keys: [Key]
   /// How long sessions outlive their last command, by clients that choose.
-  let sessionTimeToLive: Interval
+  var sessionTimeToLive: Interval
   var makesCostlyTransactions = false
   private var lastCall: UInt64 = 0
   private var lastNumber: UInt64 = 0

@@ -48,7 +48,8 @@ final class OverloadRun {
   private var work: [Kind: Int] = [:]
   private let value = Value([UInt8](repeating: 7, count: 600_000))
 
-  init(seed: UInt64) throws {
+  /// - Parameter sessionTimeToLive: if nil, the seed draws it.
+  init(seed: UInt64, sessionTimeToLive: Interval? = nil) throws {
     var random = SplitMix64(seed: seed)
     kinds = Array(Kind.allCases.shuffled(using: &random).prefix(1 + random.below(3)))
     heavyCallers = [1, 3, 8][random.below(3)]
@@ -62,6 +63,7 @@ final class OverloadRun {
     }
     let plan = FaultPlan(undisturbed: SimulatedTopology(places), timing: Timing(), clients: 1 + heavyCallers)
     world = try World(SimulationOptions(seed: seed, kept: []), plan: plan, onLine: nil)
+    if let sessionTimeToLive { world.workload.sessionTimeToLive = sessionTimeToLive }
     for client in world.clients.indices {
       // With a width of zero, a client makes no call of its own.
       let machine = world.newMachine(client, width: 0, isRoaming: false)

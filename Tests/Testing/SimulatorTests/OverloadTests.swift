@@ -27,9 +27,10 @@ struct OverloadTests {
   /// In the further seeds, each write takes a second to cross the link.
   @Test(
     "At twice a link's capacity, the writes that are answered in time use four fifths of it",
-    arguments: seeds + [3_790_126_955, 2_920_144_853, 3_140_275_934])
+    arguments: seeds + [3_790_126_955, 2_920_144_853, 4_265_722_255, 558_024_936])
   func slowLink(seed: UInt64) throws {
-    let run = try OverloadRun(seed: seed)
+    // The simulator's shortest sessions would expire while one write crosses the link.
+    let run = try OverloadRun(seed: seed, sessionTimeToLive: .seconds(3_600))
     let (share, failures, setting) = try run.runOnSlowLink(for: .seconds(12))
     let context: Comment = "seed \(seed): \(setting), \(run.heavyCallers) callers, shared \(run.isShared)"
     #expect(share >= 0.8, context)
