@@ -26,6 +26,21 @@ def machine() -> str:
     return f"{len(os.sched_getaffinity(0))} cores of {name}"
 
 
+def peer_version(peer: str) -> str:
+    """Returns the name and version of the program that quartet-bench has just used."""
+    if peer == "etcd":
+        name, words = "etcd", ["etcd"]
+    else:
+        name, words = "PostgreSQL", [str(PROJECT / "Benchmarks/Peers/postgres"), "as-owner", "postgres"]
+    output = subprocess.check_output([*words, "--version"], text=True)
+    return f"{name} {re.findall(r'[0-9]+[.][0-9.]+', output)[0]}"
+
+
+def selected(name: str) -> list[str]:
+    """Returns the measurement of this name, or else those whose names begin with these words."""
+    return [name] if name in MEASUREMENTS else [known for known in MEASUREMENTS if known.startswith(f"{name}-")]
+
+
 def await_idle() -> None:
     """Waits for the disk's backlog from the last measurement, and refuses a machine that other work keeps busy."""
 
@@ -51,7 +66,8 @@ def measure(quartet: str, *names: str) -> int:
     digest = hashlib.sha256(Path(quartet).read_bytes() + Path(f"{quartet}-bench").read_bytes()).hexdigest()[:16]
     commit = subprocess.check_output(["git", "rev-parse", "--short", "HEAD"], cwd=PROJECT, text=True).strip()
     stored = results.load()
-    due = names or [name for name in MEASUREMENTS if name not in stored or stored[name].programs != digest]
+    missing = [name for name in MEASUREMENTS if name not in stored or stored[name].programs != digest]
+    due = [known for name in names for known in selected(name)] or missing
     failed = []
     for number, name in enumerate(due, start=1):
         measurement = MEASUREMENTS[name]
@@ -59,14 +75,17 @@ def measure(quartet: str, *names: str) -> int:
         await_idle()
         try:
             figures = measurement.run(programs, measurement.command)
-        except (MeasurementError, subprocess.CalledProcessError) as error:
+        except (MeasurementError, subprocess.CalledProcessError, OSError) as error:
             say(f"{name} keeps its earlier figures: {error}")
             failed.append(name)
             continue
         rounded = {label: round(value, 3) for label, value in figures.items()}
-        stored[name] = Result(origin, rounded, datetime.now(UTC).date().isoformat(), commit, digest)
+        peer = measurement.peer and peer_version(measurement.peer)
+        stored[name] = Result(origin, rounded, datetime.now(UTC).date().isoformat(), commit, digest, peer)
         results.save(stored)
-        write_pages()
+        # A new measurement has no earlier figures to show until its turn comes.
+        if stored.keys() >= MEASUREMENTS.keys():
+            write_pages()
     say(f"measured {len(due) - len(failed)} of {len(due)}" + (f"; failed: {' '.join(failed)}" if failed else ""))
     return 1 if failed else 0
 
@@ -91,12 +110,12 @@ def check() -> int:
 def list_measurements() -> int:
     stored = results.load()
     for name, measurement in MEASUREMENTS.items():
-        print(f"{name:20} {stored[name].origin if name in stored else 'not measured'}\n{'':20} {measurement.command}")
+        print(f"{name:26} {stored[name].origin if name in stored else 'not measured'}\n{'':26} {measurement.command}")
     return 0
 
 
 def check_names(*names: str) -> int:
-    unknown = [name for name in names if name not in MEASUREMENTS]
+    unknown = [name for name in names if not selected(name)]
     if unknown:
         say(f"there is no measurement or option '{unknown[0]}'; see Benchmarks/measure --list and --help")
     return 64 if unknown else 0

@@ -8,7 +8,9 @@ from dataclasses import dataclass
 from functools import partial
 from statistics import median
 
+from bulk import board, bulk
 from endurance import endurance
+from loads import LOADS, PEERS
 from programs import MeasurementError, Programs, Report
 from results import PROJECT, Figures
 
@@ -21,6 +23,7 @@ FHIR: str = "--protocol fhir --roles --encrypt"
 class Measurement:
     command: str
     run: Callable[[Programs, str], Figures]
+    peer: str | None = None
 
 
 def spread(name: str, values: list[float]) -> Figures:
@@ -35,10 +38,7 @@ def ratios(report: Report, field: str, name: str) -> Figures:
 def versus(programs: Programs, command: str) -> Figures:
     report = programs.bench(command)
     cpu = report["ratio"]["server_cpu_per_op"]["median"]
-    figures = {"per second": report["ours"]["throughput"], "cpu": cpu} | ratios(report, "throughput", "ratio")
-    for side in ["ours", "theirs"]:
-        figures[f"generator us {side}"] = median(run["client_cpu_us_per_op"] for run in report[side]["runs"])
-    return figures
+    return {"per second": report["ours"]["throughput"], "cpu": cpu} | ratios(report, "throughput", "ratio")
 
 
 def supplier_failure(programs: Programs, command: str) -> Figures:
@@ -230,23 +230,24 @@ WATCHERS: dict[str, str] = {
     "many ms": "p99 from a put to 1,000",
     "kill ms": "from the kill",
 }
-ETCD: str = "versus etcd --tls --workload"
+SHORT: str = "--seconds 3 --warm-up 1 --rounds 2"
 # PostgreSQL begins a checkpoint after five minutes at the latest, and Quartet has compacted its log by then.
 LONG: str = "--seconds 310 --rounds 2"
 CALLS: str = "--workload calls --encrypt"
 
 # The figures that the README shows come first, and the slowest measurements last.
 MEASUREMENTS: dict[str, Measurement] = {
-    "etcd-put": Measurement(f"{ETCD} put --clients 256 --connections 64", versus),
+    **{
+        f"wide-{peer}-{load.name}": Measurement(f"versus {words} {load.options} {SHORT}", versus, peer)
+        for load in LOADS
+        for peer, words in PEERS.items()
+    },
+    "wide-bulk-small": Measurement("quartet generate --encounters 300", bulk),
+    "wide-bulk-large": Measurement("quartet generate --encounters 3000", bulk),
+    "wide-board-small": Measurement("a board with waiting calls: 50", board),
+    "wide-board-large": Measurement("a board with waiting calls: 500", board),
     "faults": Measurement("faults", faults),
-    "etcd-put-shared": Measurement(f"{ETCD} put --clients 256 --connections 1", versus),
-    "etcd-put-single": Measurement(f"{ETCD} put --clients 1 --connections 1", versus),
-    "etcd-get": Measurement(f"{ETCD} get --clients 256 --connections 64", versus),
-    "etcd-get-shared": Measurement(f"{ETCD} get --clients 256 --connections 1", versus),
-    "etcd-range": Measurement(f"{ETCD} range --clients 16 --connections 16", versus),
-    "postgres-put-thin": Measurement(f"versus postgres --clients 64 --protocol thin {LONG}", versus),
-    "postgres-put": Measurement(f"versus postgres --clients 64 --connections 64 {LONG}", versus),
-    "postgres-put-single": Measurement(f"versus postgres --clients 1 --connections 1 {LONG}", versus),
+    "postgres-put-thin": Measurement(f"versus postgres --clients 64 --protocol thin {LONG}", versus, "postgres"),
     "supplier-failure": Measurement(
         "versus etcd --tls --kill supplier --rate 300 --clients 3000 --connections 64 --rounds 1 --seconds 8 "
         "--fault-at 2",

@@ -4,28 +4,16 @@ import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+from bulk import COMMANDS
 from charts import failure_chart, ratio_chart
-from results import PROJECT, Result
+from loads import LOADS, PEERS
+from results import PROJECT, Figures, Result
 from tables import Source, goal, number, with_range
 
 Rows = Iterator[list[str]]
 
-ETCD_VERSION: str = "etcd 3.4.23"
-POSTGRES_VERSION: str = "PostgreSQL 15"
-# Each comparison has its measurement, its load, and the goals for the ratios of throughput and CPU.
-ETCD: list[tuple[str, str, float | None, float | None]] = [
-    ("etcd-put", "puts, 256 clients on 64 connections", 3.3, 0.32),
-    ("etcd-put-shared", "puts, 256 clients on one connection", 3.3, 0.32),
-    ("etcd-put-single", "puts, one client", None, None),
-    ("etcd-get", "gets, 256 clients on 64 connections", None, None),
-    ("etcd-get-shared", "gets, 256 clients on one connection", None, None),
-    ("etcd-range", "ranges of 100 keys, 16 clients", 2, None),
-]
-POSTGRES: list[tuple[str, str, float | None, float | None]] = [
-    ("postgres-put-thin", "puts, 64 clients of the thin generator", 1.2, None),
-    ("postgres-put", "puts, 64 instances of the library", 1.2, None),
-    ("postgres-put-single", "puts, one client", None, None),
-]
+# The chart shows these loads.
+CHARTED: list[str] = ["put", "put-single", "get", "get-single", "range", "transaction"]
 SYSTEMS: dict[str, str] = {
     "quartet": "Quartet over HTTP",
     "quartet-library": "Quartet's Swift client",
@@ -83,25 +71,47 @@ def stated(limit: float | None, unit: str, relation: str) -> str:
     return f"{relation} {limit:,g} {'' if unit == 'count' else unit}".strip()
 
 
-def versus(source: Source, comparisons: list[tuple[str, str, float | None, float | None]]) -> str:
-    def rows() -> Rows:
-        for name, load, ratio, cpu in comparisons:
-            figures = source[name]
-            yield [
-                load,
-                number(figures["per second"], 3),
-                goal(with_range(figures, "ratio"), figures["ratio"] >= (ratio or 0)),
-                stated(ratio, "", "≥"),
-                goal(number(figures["cpu"]), cpu is None or figures["cpu"] <= cpu),
-                stated(cpu, "", "≤"),
-            ]
-
-    return source.table(["load", "a second", "throughput ratio", "goal", "CPU ratio", "goal"], rows())
+def peer_name(results: dict[str, Result], peer: str) -> str:
+    return " and ".join(dict.fromkeys(str(results[f"wide-{peer}-{load.name}"].peer) for load in LOADS))
 
 
-def generators(source: Source) -> Rows:
-    for name, load, _, _ in POSTGRES:
-        yield [load, *(amount(source[name][f"generator us {side}"], "µs") for side in ["ours", "theirs"])]
+def comparison(figures: Figures) -> list[str]:
+    ratio = goal(with_range(figures, "ratio"), figures["ratio"] >= 1)
+    return [number(figures["per second"], 3), ratio, number(figures["cpu"])]
+
+
+def wide(source: Source) -> str:
+    headings = ["load"]
+    for peer in PEERS:
+        headings += ["a second", f"ratio to {peer_name(source.results, peer)}", "CPU ratio"]
+    rows = (
+        [load.label, *(cell for peer in PEERS for cell in comparison(source[f"wide-{peer}-{load.name}"]))]
+        for load in LOADS
+    )
+    return source.table(headings, rows)
+
+
+def sustained(source: Source) -> str:
+    name = "postgres-put-thin"
+    rows = (["puts, 64 clients of the thin generator", *comparison(source[name])] for _ in range(1))
+    return source.table(["load", "a second", f"ratio to {source.results[name].peer}", "CPU ratio"], rows)
+
+
+def bulk(source: Source) -> Rows:
+    for command in COMMANDS:
+        small, large = source["wide-bulk-small"], source["wide-bulk-large"]
+        times = [amount(figures[f"{command} s"], "s") for figures in [small, large]]
+        yield [f"`{command}`", *times, amount(large[f"{command} cpu s"], "s"), amount(large[f"{command} MB"], "MB")]
+
+
+def board(source: Source) -> Rows:
+    lines: list[tuple[str, str, str, float | None]] = [
+        ("until the first view", "opening ms", "ms", None),
+        ("CPU of all nodes and FHIR servers in a second, with the board open", "cpu ms", "ms", None),
+        ("the same after it is closed", "idle cpu ms", "ms", None),
+        ("size of a view", "KB", "KB", None),
+    ]
+    return (row[:-1] for row in side_by_side(source, ["wide-board-small", "wide-board-large"], lines))
 
 
 def admission(source: Source) -> Rows:
@@ -290,19 +300,22 @@ def local_quorum(source: Source) -> Rows:
 
 def readme_throughput(source: Source) -> str:
     def rows() -> Rows:
-        for peer, comparisons in [(ETCD_VERSION, [ETCD[0], ETCD[3]]), (POSTGRES_VERSION, POSTGRES)]:
-            for name, load, _, _ in comparisons:
-                ratio = source[name]["ratio"]
+        for peer in PEERS:
+            ranked = sorted(LOADS, key=lambda load: source.results[f"wide-{peer}-{load.name}"].figures["ratio"])
+            for extreme, load in [("best", ranked[-1]), ("worst", ranked[0])]:
+                ratio = source[f"wide-{peer}-{load.name}"]["ratio"]
                 verdict = "faster" if ratio > 1.1 else "slower" if ratio < 0.9 else "level"
-                yield [peer, load, f"{verdict}: {number(ratio)} times the throughput"]
+                against = peer_name(source.results, peer)
+                yield [against, f"{extreme}: {load.label}", f"{verdict}: {number(ratio)} times the throughput"]
 
-    return source.table(["against", "load", "Quartet is"], rows(), names_usual_build=True)
+    return source.table(["against", f"load, of {len(LOADS)}", "Quartet is"], rows(), names_usual_build=True)
 
 
 GOALS: list[str] = ["measure", "result", "goal"]
 TABLES: dict[str, tuple[list[str], Callable[[Source], Rows]]] = {
     "supplier-failure": (["system", "pause", "failed writes in the run of the chart"], supplier_failure),
-    "generators": (["load", "Quartet's generator", "pgbench"], generators),
+    "bulk": (["command", "300 calls", "3,000 calls", "its CPU for 3,000", "its memory for 3,000"], bulk),
+    "board": (["the board", "50 waiting calls", "500 waiting calls"], board),
     "admission": (GOALS, admission),
     "urgent-care": (GOALS, urgent_care),
     "endurance": (["measure", "minutes 1 to 5", "minutes 26 to 30", "minutes 56 to 60"], endurance),
@@ -323,8 +336,8 @@ TABLES: dict[str, tuple[list[str], Callable[[Source], Rows]]] = {
 }
 OTHERS: dict[str, Callable[[Source], str]] = {
     "build": lambda source: f"Unless a table says otherwise, its figures were measured with\n{source.usual}.",
-    "etcd": lambda source: versus(source, ETCD),
-    "postgres": lambda source: versus(source, POSTGRES),
+    "wide": wide,
+    "sustained": sustained,
     "readme-faults": lambda source: source.table(
         ["the supplier that leads", *SYSTEMS.values()], readme_faults(source), names_usual_build=True
     ),
@@ -348,12 +361,14 @@ def generated_files(results: dict[str, Result]) -> dict[Path, str]:
     }
     if unused:
         raise LookupError(f"no page has a place for these figures: {', '.join(sorted(unused))}")
-    comparisons = [("etcd", row) for row in ETCD] + [("PostgreSQL", row) for row in POSTGRES]
-    bars = [(f"{peer}: {load}", results[name].figures) for peer, (name, load, _, _) in comparisons]
-    notes = [
-        f"{peer} against {' and '.join(dict.fromkeys(str(results[row[0]].origin) for row in rows))}."
-        for peer, rows in [(ETCD_VERSION, ETCD), (POSTGRES_VERSION, POSTGRES)]
+    bars = [
+        (f"{peer_name(results, peer)}: {load.label}", results[f"wide-{peer}-{load.name}"].figures)
+        for peer in PEERS
+        for load in LOADS
+        if load.name in CHARTED
     ]
+    origins = dict.fromkeys(str(results[f"wide-{peer}-{name}"].origin) for peer in PEERS for name in CHARTED)
+    notes = [f"Measured with {origin}." for origin in origins]
     files[PROJECT / "Benchmarks/ratios.svg"] = ratio_chart(bars, notes)
     files[PROJECT / "Benchmarks/supplier-failure.svg"] = failure_chart(results["supplier-failure"].figures)
     return files

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 Report = dict[str, Any]
+BASE_PORT: int = 19400
 
 
 class MeasurementError(Exception):
@@ -62,7 +63,7 @@ class Programs:
 
     @contextmanager
     def dev(self, directory: Path, *options: str) -> Iterator[DevCluster]:
-        words = [str(self.quartet), "dev", "--data", str(directory), "--base-port", "19400", *options]
+        words = [str(self.quartet), "dev", "--data", str(directory), "--base-port", str(BASE_PORT), *options]
         with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
             try:
                 if process.stdout is None or not any("Serving after" in line for line in process.stdout):

@@ -28,6 +28,8 @@ class Result:
     commit: str | None = None
     # A digest of the measured programs. An interrupted run resumes with the measurements that lack it.
     programs: str | None = None
+    # The name and version of the other store, if there is one.
+    peer: str | None = None
 
 
 def load() -> dict[str, Result]:

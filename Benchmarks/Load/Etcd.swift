@@ -4,7 +4,7 @@ import Glibc
 import QuartetNetwork
 import QuartetSystem
 
-/// Debian's etcd as a user would run it: members as processes on loopback, default settings, driven by the Go program
+/// The etcd on the PATH, as a user would run it: members as processes on loopback, default settings, driven by the Go program
 /// of `Benchmarks/Peers`.
 struct EtcdCluster {
   private struct Member {

@@ -4,7 +4,7 @@ import Glibc
 import QuartetNetwork
 import QuartetSystem
 
-/// PostgreSQL 15 with two standbys, driven by its own pgbench with prepared statements.
+/// PostgreSQL with two standbys, driven by its own pgbench with prepared statements.
 struct PostgresCluster {
   let pids: [Int32]
   let port: Int
@@ -96,6 +96,17 @@ struct PostgresCluster {
   }
 }
 
+extension RunOptions {
+  /// The threads that serve the sockets of Quartet's load generator. pgbench gets as many.
+  var generatorThreads: Int {
+    switch transport {
+    case .native: connectionCount(of: .quartet)
+    case .thin: min(clients, Meter.cores)
+    case .http, .fhir: 1
+    }
+  }
+}
+
 extension Run {
   static func postgres(_ options: RunOptions) async throws -> RunReport {
     guard let workload = Workload(options.workload) else {
@@ -113,7 +124,7 @@ extension Run {
     let kinds = workload.mix.map(\.kind)
     var words = [
       "pgbench", "-n", "-h", "127.0.0.1", "-p", "\(port)", "-M", "prepared", "-c", "\(options.clients)",
-      "-j", "\(min(options.clients, Meter.cores))", "-T", "\(options.warmUp + options.seconds + 1)", "-P", "1",
+      "-j", "\(options.generatorThreads)", "-T", "\(options.warmUp + options.seconds + 1)", "-P", "1",
       "-l", "--log-prefix=\(cluster.directory)/transactions", "-D", "value=\(PostgresCluster.value(options.valueSize - 10))",
       "--random-seed=\(options.seed)",
     ]

@@ -380,9 +380,15 @@ struct QuartetLoadClient {
 
   private mutating func range(from key: Key) async throws(QuartetError) {
     let begun = Clock.now()
-    let range = KeyRange(start: key, end: Key(driver.prefix).prefixEnd)
-    let rows = try await keyspace.range(RangeQuery(range: range, limit: 100)).value.items
-    for row in rows { note(.get, row.key, since: begun, row.value?.digest, .ok) }
+    var query = RangeQuery(range: KeyRange(start: key, end: Key(driver.prefix).prefixEnd), limit: 100)
+    // A page ends at 4 MiB, but the other stores return all 100 rows.
+    while true {
+      let page = try await keyspace.range(query)
+      for row in page.value.items { note(.get, row.key, since: begun, row.value?.digest, .ok) }
+      query.limit -= page.value.items.count
+      guard page.value.more, query.limit > 0, let last = page.value.items.last else { return }
+      query.range.start = last.key.successor
+    }
   }
 
   /// Puts `key` whichever way the compare goes, and reads `other` with it.

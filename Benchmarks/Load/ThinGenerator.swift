@@ -36,7 +36,7 @@ final class ThinGenerator: ReactorHandler {
 
   /// Runs the driver's clients on one thread for each processor, until the shards' window ends.
   static func run(_ driver: QuartetDriver, addresses: [String], into shards: [Shard]) async throws {
-    let threads: Int = min(driver.options.clients, Meter.cores)
+    let threads: Int = driver.options.generatorThreads
     try await withThrowingTaskGroup(of: Void.self) { group in
       for thread in 0..<threads {
         let numbers: [Int] = Array(stride(from: thread, to: driver.options.clients, by: threads))

@@ -76,7 +76,8 @@ struct Versus: Report {
     var lines = [
       "\(first.workload), \(first.nodes) nodes, values of \(first.valueSize) B, "
         + "\(ours.count) pairs of \(first.seconds) s",
-      "quartet: \(ours[0].connectionSummary)", "\(peer.rawValue): \(theirs[0].connectionSummary)", "",
+      "quartet \(ours[0].version): \(ours[0].connectionSummary)",
+      "\(peer.rawValue) \(theirs[0].version): \(theirs[0].connectionSummary)", "",
     ]
     lines += table.lines
     if let ours = Self.syncs(ours), let theirs = Self.syncs(theirs) {

@@ -156,7 +156,8 @@ extension BenchCommand {
         rawValue, "Compare Quartet with etcd or PostgreSQL on this machine",
         discussion: """
           This command runs the same workload on Quartet and on the other system in turn, and reports the ratios of \
-          their results. Run it from the build directory of a source checkout. It installs the other system from Debian.
+          their results. Run it from the build directory of a source checkout. It uses the other system's \
+          programs on the PATH, or else installs Debian's.
 
           Etcd does not group its members by supplier. So for etcd, --kill supplier kills the leader and, in a cluster \
           of more than three, one other member.
@@ -166,7 +167,7 @@ extension BenchCommand {
         arguments: [ArgumentSpec("PEER", "etcd or postgres.", .one, .word(["etcd", "postgres"]))],
         examples: [
           .init(
-            "quartet-bench versus etcd --tls --clients 256 --connections 64", "Reproduce the comparison in the README.")
+            "quartet-bench versus etcd --tls --clients 64 --connections 2", "Compare puts, as the benchmarks' page does.")
         ])
     case .failover:
       CommandSpec(

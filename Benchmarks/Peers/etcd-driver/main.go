@@ -321,15 +321,17 @@ func fillKeys(store *clientv3.Client) []event {
 	origin := time.Now()
 	var wait sync.WaitGroup
 	parts := make([][]event, 8)
+	// A request to etcd may have at most 1.5 MiB.
+	batch := int(math.Max(1, math.Min(100, float64(1000000/(*valueSize+100)))))
 	for worker := range parts {
 		wait.Add(1)
 		go func(worker int) {
 			defer wait.Done()
 			c := &loadClient{number: -1 - worker, store: store, random: rand.New(rand.NewSource(*seed + int64(worker))), origin: origin}
-			for first := worker * 100; first < *keys; first += len(parts) * 100 {
+			for first := worker * batch; first < *keys; first += len(parts) * batch {
 				var operations []clientv3.Op
 				var values []string
-				for number := first; number < first+100 && number < *keys; number++ {
+				for number := first; number < first+batch && number < *keys; number++ {
 					values = append(values, c.value())
 					operations = append(operations, clientv3.OpPut(key(number), values[len(values)-1]))
 				}
