@@ -167,7 +167,7 @@ extension BenchCommand {
         arguments: [ArgumentSpec("PEER", "etcd or postgres.", .one, .word(["etcd", "postgres"]))],
         examples: [
           .init(
-            "quartet-bench versus etcd --tls --clients 64 --connections 2", "Compare puts, as the benchmarks' page does.")
+            "quartet-bench versus etcd --tls --clients 64 --connections 2", "Compare puts over mutual TLS.")
         ])
     case .failover:
       CommandSpec(
