@@ -2,8 +2,8 @@ import QuartetBase
 
 /// Limits the bytes of one keyspace's unanswered writes to what the link and the leader have lately answered in time.
 ///
-/// A write that has left the client can no longer be withdrawn at its deadline. So the excess waits in the client, and
-/// not in a socket's buffer.
+/// The client can drop an expired write only while that write is unsent. So excess writes wait in the client's queue,
+/// and not in a socket's buffer.
 struct SendWindow: Sendable {
   /// One request, as it was when it left.
   struct Ticket: Sendable {

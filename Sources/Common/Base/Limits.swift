@@ -52,10 +52,10 @@ public enum Limits {
   public static let rememberedRequestsMax = 5_000_000
   /// How long a request may ask to be remembered: BaRS retries end after 96 h; a week leaves room.
   public static let keepForMax = Interval.seconds(7 * 24 * 3_600)
-  /// Bytes of a result that is remembered whole; of a longer one the outcome and revision are kept.
   /// How long an idempotency key that a caller has named is remembered by default. Retries of the Booking and Referral
   /// Standard end after this time.
   public static let keepForNamed = Interval.seconds(96 * 3_600)
+  /// Bytes of a result that is remembered whole; of a longer one the outcome and revision are kept.
   public static let rememberedResultBytesMax = 4_096
   /// Members of one group.
   public static let membersMax = 31

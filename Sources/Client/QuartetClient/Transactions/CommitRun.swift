@@ -102,7 +102,7 @@ struct CommitRun: Sendable {
     let options = WriteOptions(request: id(of: .max), keepFor: idempotency?.keepFor, timeout: timeLeft)
     do { _ = try await store.transaction(naming, options: options) } catch {
       guard error.code == .requestReused else { throw failure(error) }
-      let message: String = "the idempotency key was used to update another key: give each update its own"
+      let message: String = "the idempotency key belongs to an update of another key: use a new one"
       throw QuartetError(code: .requestReused, outcome: .notApplied, message: message, node: error.node)
     }
   }

@@ -38,7 +38,7 @@ extension KeyValueStore {
   }
 
   /// Changes one key, once for each `request`, like ``transact(request:keepFor:fence:timeout:_:)``.
-  /// - Throws: `requestReused` if `request` was used to update another key.
+  /// - Throws: `requestReused` if `request` belongs to an update of another key.
   @discardableResult
   public nonisolated(nonsending) func update(
     _ key: some KeyConvertible, request: any IdempotencyKey, keepFor: Duration? = nil, fence: Compare? = nil,
@@ -50,7 +50,7 @@ extension KeyValueStore {
   }
 
   /// Changes one key as JSON, once for each `request`, like ``transact(request:keepFor:fence:timeout:_:)``.
-  /// - Throws: `requestReused` if `request` was used to update another key.
+  /// - Throws: `requestReused` if `request` belongs to an update of another key.
   @discardableResult
   public nonisolated(nonsending) func update<Content: Codable & Sendable>(
     _ key: some KeyConvertible, as type: Content.Type, request: any IdempotencyKey, keepFor: Duration? = nil,

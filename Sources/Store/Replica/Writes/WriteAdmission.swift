@@ -80,7 +80,7 @@ struct WriteAdmission: Sendable {
     queue.removeNext(charging: isProposed ? write.advance : 0)
   }
 
-  /// Takes out the writes that have waited too long, or all of them if this node no longer leads.
+  /// Removes and returns the expired writes, or all waiting writes if this node is not the leader.
   mutating func takeExpired(isLeader: Bool, at now: Moment) -> [Write] {
     let expired: [Write] = queue.takeWaiting { !isLeader || now > $0.expires }
     queue.forgetIdleCallers(at: now)
