@@ -44,10 +44,7 @@ public struct HTTPAnswer: Hashable, Sendable {
     guard let contentLength else { throw Malformed("it has no Content-Length") }
     length = headEnd + 2 + contentLength
     guard bytes.count >= length else { return nil }
-    body = [UInt8](unsafeUninitializedCapacity: contentLength) { buffer, count in
-      for position in 0..<contentLength { buffer.initializeElement(at: position, to: bytes[headEnd + 2 + position]) }
-      count = contentLength
-    }
+    body = bytes.extracting(headEnd + 2..<length).withUnsafeBufferPointer { Array($0) }
   }
 
   /// Where the empty line begins that ends the head.

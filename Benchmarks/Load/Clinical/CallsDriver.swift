@@ -78,7 +78,7 @@ final class CallsDriver: ClinicalWorkload {
         let desk = desk(number) { _ in }
         group.addTask {
           var lastReported: Moment = Clock.now()
-          while case let count = try await keyspace.range(RangeQuery(range: .all, countOnly: true)).value.count,
+          while case let count = try await keyspace.range(RangeQuery(range: .all, countOnly: true)).value.count ?? 0,
             count < target
           {
             if number == 0, Clock.now() - lastReported >= .seconds(30) {

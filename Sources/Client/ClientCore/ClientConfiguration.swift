@@ -31,6 +31,9 @@ public struct ClientConfiguration: Hashable, Sendable {
   public var hedgeAfter: Interval
   /// A connection with questions on it that delivers nothing at all for so long is given up.
   public var deadAfter: Interval
+  /// Whether this client's clock may prove the age of a stale answer. A server's may not: if its machine is paused
+  /// together with its clock, the time still passes for its callers.
+  package var provesAges = true
 
   public init(
     addresses: [String], name: String = "client", nation: String = "", preferredNode: String = "",

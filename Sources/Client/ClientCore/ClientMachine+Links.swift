@@ -205,13 +205,14 @@ extension ClientMachine {
     _ node: Int, _ reply: ClientReply, at now: Moment, into effects: inout [ClientEffect]
   ) {
     guard nodes[node].state == .greeting else { return }
-    guard case .hello = reply.body else {
+    guard case .hello(let version) = reply.body else {
       var reason = "the server did not answer in Quartet's client protocol"
       if case .failed(let failure) = reply.body { reason = failure.message }
       // What the two programs disagree about will not change soon.
       nodes[node].failures = max(nodes[node].failures, 5)
       return drop(node, reason, at: now, into: &effects)
     }
+    nodes[node].version = version
     if let reason = mismatch(of: node, named: reply.header.node, expecting: nil) {
       return drop(node, reason, at: now, into: &effects)
     }

@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetModel
 import QuartetWire
 
 /// Reads, and other questions to nodes.
@@ -98,6 +99,7 @@ extension ClientMachine {
     }
     guard let call else { return }
     let reply = fencing(reply, to: call, request, at: now)
+    noteRevision(of: reply, to: call, request)
     switch call.body {
     case .write: writeAnswered(id, request, reply, at: now, into: &effects)
     case .read(_, let read, let node):
@@ -109,6 +111,25 @@ extension ClientMachine {
       if let name = reply.claimedName, !acceptsNode(request.node, named: name, for: id, at: now, into: &effects) { return }
       guard case .failed(let failure) = reply.body else { return finish(id, .success(reply), at: now, into: &effects) }
       askRefused(id, target, request, failure, reply, at: now, into: &effects)
+    }
+  }
+
+  func proofOfAge(for read: ReadRequest, in slot: Int?, at now: Moment) -> ConfirmedRevision? {
+    guard configuration.provesAges, case .stale(let maxAge, _) = read.consistency, let slot,
+      routes[slot].confirmed.suffices(for: maxAge, at: now)
+    else { return nil }
+    return routes[slot].confirmed
+  }
+
+  /// Only a read of the newest state confirms its revision. A write's answer may be a stored one.
+  private mutating func noteRevision(of reply: ClientReply, to call: PendingCall, _ request: Outstanding) {
+    guard let slot = call.slot, reply.header.cluster == cluster, !routes[slot].isFenced(reply.header.term) else { return }
+    switch (call.body, reply.body) {
+    case (.read(_, let read, _), .read(let result))
+    where read.query.revision == .zero && request.proof == nil && result.staleness?.isLeast != true:
+      routes[slot].confirmed.confirm(reply.header.revision, asOf: request.sentAt - (result.staleness?.age ?? .zero))
+    case (_, .read), (_, .applied): routes[slot].confirmed.note(seen: reply.header.revision)
+    default: break
     }
   }
 
@@ -152,7 +173,8 @@ extension ClientMachine {
     if case .stale(let maxAge, _) = read.consistency, case .read(var result) = reply.body,
       let staleness = result.staleness
     {
-      let age = staleness.age + (now - request.sentAt)
+      var age = staleness.age + (now - request.sentAt)
+      if !staleness.isLeast, let proven = request.proof?.age(at: now) { age = max(age, proven) }
       guard age <= maxAge else {
         let message = "the answer was \(age) old when it arrived: increase the read's maximum age, or ask a nearer node"
         let failure = Failure(code: .tooStale, outcome: .notApplied, message: message)

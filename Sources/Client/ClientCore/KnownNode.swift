@@ -37,6 +37,8 @@ struct KnownNode: Sendable {
   /// Empty until a map or a certificate has named it.
   private(set) var supplier = ""
   var state = State.down
+  /// The protocol version of the present connection, once it is ready.
+  var version: UInt16 = 0
   /// When the present attempt began, and whether its TCP connection stands.
   var dialled = Moment.zero
   var isReached = false

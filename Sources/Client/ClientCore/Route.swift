@@ -20,6 +20,8 @@ struct Route: Sendable {
   /// leadership is handed over, that is the old leader and the next.
   private var refuted: [(name: String, term: UInt64, until: Moment)] = []
 
+  var confirmed = ConfirmedRevision()
+
   /// Rises with each change of belief and each loss of the leader's connection.
   var epoch: UInt64 = 0
   /// Writes of this epoch without an answer, and since when there has been none.
@@ -70,6 +72,7 @@ struct Route: Sendable {
     let latest = shownEras.max() ?? 0
     if latest < era.number { era = (latest, .zero) }
     (leader, term, leaderlessAt, lowerTermSince, refuted) = (nil, 0, nil, nil, [])
+    confirmed = ConfirmedRevision()
   }
 
   func isFenced(_ term: UInt64) -> Bool { Term(term).era < era.number }

@@ -190,7 +190,7 @@ extension KeyValueStore {
     _ query: RangeQuery, options: ReadOptions = .standard
   ) async throws(QuartetError) -> Reply<RangeResult> {
     let begun = Clock.now()
-    var reply = try await page(query, options: options)
+    var reply = try await page(query.uncountedIfLimited, options: options)
     while let rest = try reply.value.rest(of: query, at: reply.revision) {
       reply.value.append(try await page(rest, options: options.left(since: begun)).value)
     }
@@ -203,7 +203,7 @@ extension KeyValueStore {
   ) async throws(QuartetError) -> Reply<RangeResult> {
     let reply = try await read(.range(query), options: options)
     guard case .range(let result) = reply.value else { throw .mismatch(reply) }
-    return reply.map { _ in result }
+    return reply.map { _ in result.answering(query) }
   }
 
   /// A whole range in pages, all of them as of the revision of the first, or of `query.revision`. `query.limit` is

@@ -22,7 +22,7 @@ extension Pages {
       var rest: Pages.Iterator = pages.makeAsyncIterator()
       guard let first = try await rest.next() else { preconditionFailure("a range has at least one page") }
       revision = pages.query.revision == .zero ? first.revision : pages.query.revision
-      count = first.value.count
+      count = first.value.count ?? first.value.items.count
       start = AsyncIterator(page: first.value.items[...], rest: rest)
     }
 

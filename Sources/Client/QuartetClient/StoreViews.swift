@@ -72,7 +72,7 @@ public struct StaleView<Store: KeyValueStore>: Sendable {
     _ query: RangeQuery, options: ReadOptions = .standard
   ) async throws(QuartetError) -> StaleReply<RangeResult> {
     let begun = Clock.now()
-    var reply = try await page(query, options: options)
+    var reply = try await page(query.uncountedIfLimited, options: options)
     let (age, answered) = (reply.age, Clock.now())
     while let rest = try reply.staleValue.rest(of: query, at: reply.revision) {
       let view = StaleView(store: store, bound: StaleBound(maxAge: bound.maxAge, notBefore: reply.revision))
@@ -94,7 +94,7 @@ public struct StaleView<Store: KeyValueStore>: Sendable {
   ) async throws(QuartetError) -> StaleReply<RangeResult> {
     let reply = try await store.readStale(.range(query), within: bound, options: options)
     guard case .range(let result) = reply.staleValue else { throw .mismatch(reply) }
-    return reply.map { _ in result }
+    return reply.map { _ in result.answering(query) }
   }
 
   public func history(
@@ -140,7 +140,6 @@ public struct Pages<Store: KeyValueStore>: AsyncSequence, Sendable {
     /// How the next page is read.
     public var options: ReadOptions
     private var isDone = false
-    private var walk: RangeWalk
     /// Keys that no page has had yet; nil before the first.
     private var left: Int?
 
@@ -149,7 +148,6 @@ public struct Pages<Store: KeyValueStore>: AsyncSequence, Sendable {
       self.query = query
       self.query.limit = Swift.min(Swift.max(size, 1), Limits.rangeKeysMax)
       self.options = options
-      walk = RangeWalk(query.range)
     }
 
     public mutating func next() async throws(QuartetError) -> Reply<RangeResult>? {
@@ -160,22 +158,12 @@ public struct Pages<Store: KeyValueStore>: AsyncSequence, Sendable {
       isolation actor: isolated (any _Concurrency.Actor)?
     ) async throws(QuartetError) -> Reply<RangeResult>? {
       guard !isDone else { return nil }
-      while true {
-        if !query.reverse { query.range = walk.range }
-        var reply = try await store.page(query, options: options)
-        if query.revision == .zero { query.revision = reply.revision }
-        if query.reverse {
-          if reply.value.more, let last = reply.value.items.last { query.range.end = last.key } else { isDone = true }
-          return reply
-        }
-        let count = left ?? reply.value.count
-        left = count - reply.value.items.count
-        isDone = !walk.advance(past: reply.value) || left == 0
-        // A part of the range may have no keys.
-        if reply.value.items.isEmpty, !isDone { continue }
-        (reply.value.count, reply.value.more) = (count, !isDone)
-        return reply
-      }
+      var reply = try await store.page(query, options: options)
+      if query.revision == .zero { query.revision = reply.revision }
+      reply.value.count = left ?? reply.value.count
+      left = reply.value.count.map { $0 - reply.value.items.count }
+      if let rest = query.rest(after: reply.value) { query = rest } else { isDone = true }
+      return reply
     }
   }
 }

@@ -98,6 +98,8 @@ public struct ByteWriter: Sendable {
   public mutating func raw(_ value: ArraySlice<UInt8>) {
     guard value.count > Self.shortBytesMax else { return value.withUnsafeBytes { copy($0) } }
     room.removeLast(room.count - count)
+    // The fields that follow must not cause another copy of the value.
+    if room.capacity < count + value.count { room.reserveCapacity(max(2 * count, count + value.count + 2 * Self.shortBytesMax)) }
     room.append(contentsOf: value)
     count = room.count
   }

@@ -11,7 +11,9 @@ public enum Versions {
   /// The rules by which commands are evaluated; stamped on each entry so that all replicas use the same.
   public static let evaluation: UInt16 = 1
   /// The lowest and highest protocol version spoken to peers and clients.
-  public static let protocolRange: ClosedRange<UInt16> = 8...8
+  public static let protocolRange: ClosedRange<UInt16> = 8...9
+  /// The protocol version from which a read can skip its count, and name a revision whose age the client knows.
+  package static let protocolOfReadHints: UInt16 = 9
   /// The feature level from which terms have an era.
   package static let levelOfEras: UInt16 = 4
   /// The feature level from which replicas leave the costly parts of a transaction's answer to the leader.

@@ -19,27 +19,28 @@ public enum Base64 {
   /// Returns nil unless `text` is padded to a multiple of 4, has no other characters, and its unused bits are 0:
   /// so each text has one meaning, and each array of bytes one text in each alphabet.
   public static func decode(_ text: String) -> [UInt8]? {
-    let characters = Array(text.utf8)
+    let characters = text.utf8Span.span
     guard characters.count % 4 == 0 else { return nil }
-    guard let last = characters.last else { return [] }
-    let padding = last != UInt8(ascii: "=") ? 0 : characters[characters.count - 2] != UInt8(ascii: "=") ? 1 : 2
-    let values = values
-    var bytes: [UInt8] = []
-    bytes.reserveCapacity(characters.count / 4 * 3)
-    var buffer: UInt32 = 0
-    var bits = 0
-    for character in characters.dropLast(padding) {
-      let value = values[Int(character)]
-      guard value != 0xFF else { return nil }
-      buffer = buffer << 6 | UInt32(value)
-      bits += 6
-      if bits >= 8 {
-        bits -= 8
-        bytes.append(UInt8(truncatingIfNeeded: buffer >> UInt32(bits)))
-        buffer &= (1 << UInt32(bits)) - 1
+    guard !characters.isEmpty else { return [] }
+    let pad = UInt8(ascii: "=")
+    let padding = characters[characters.count - 1] != pad ? 0 : characters[characters.count - 2] != pad ? 1 : 2
+    let (values, end) = (values, characters.count - padding)
+    var bytes = [UInt8](repeating: 0, count: characters.count / 4 * 3)
+    var allValues: UInt8 = 0
+    var output = bytes.mutableSpan
+    for group in 0..<characters.count / 4 {
+      var bits: UInt32 = 0
+      for offset in 0..<4 {
+        let place = 4 * group + offset
+        let value = place < end ? values[Int(characters[place])] : 0
+        allValues |= value
+        bits = bits << 6 | UInt32(value)
       }
+      for offset in 0..<3 { output[3 * group + offset] = UInt8(truncatingIfNeeded: bits >> (16 - 8 * offset)) }
     }
-    return buffer == 0 ? bytes : nil
+    guard allValues < 64, bytes.suffix(padding).allSatisfy({ $0 == 0 }) else { return nil }
+    bytes.removeLast(padding)
+    return bytes
   }
 
   /// Whether the text has the standard alphabet and whole groups of four characters, apart from white space.

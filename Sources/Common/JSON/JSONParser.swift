@@ -34,6 +34,8 @@ struct JSONParser {
   private var values = 0
   /// Taken out and put back by each string with escapes, so that they share one allocation.
   private var scratch: [UInt8] = []
+  /// The members of all unfinished objects. Each object is then allocated once, at its final size.
+  private var openMembers: [JSONMember] = []
 
   init(bytes: [UInt8], limits: JSONLimits) {
     self.bytes = bytes
@@ -147,30 +149,36 @@ struct JSONParser {
   }
 
   private mutating func object() throws(JSONError) -> JSONValue {
-    var members: [JSONMember] = []
     // Only members after the first few are noted here.
     var offsets: [Int] = []
     if try peek() == UInt8(ascii: "}") {
       position += 1
-      return .object(members)
+      return .object([])
     }
-    // A resource has many members, and most of its elements have two.
-    members.reserveCapacity(depth == 1 ? 8 : 2)
+    if depth == 1 { openMembers.reserveCapacity(Self.fewMembers) }
+    let first = openMembers.count
     while true {
       guard try peek() == UInt8(ascii: "\"") else { throw error(.expectedMemberName) }
       let offset = position
       let name = try string()
-      if members.count < Self.fewMembers {
+      if openMembers.count - first < Self.fewMembers {
         // A linear look back beats any table for the handful of members that FHIR's elements have.
-        guard members.place(of: name) == nil else { throw error(.duplicateMember, at: offset) }
+        guard openMembers.place(of: name, from: first) == nil else { throw error(.duplicateMember, at: offset) }
+      } else {
+        offsets.append(offset)
       }
       guard try peek() == UInt8(ascii: ":") else { throw error(.expectedColon) }
       position += 1
-      members.append(JSONMember(name, try value()))
-      if members.count > Self.fewMembers { offsets.append(offset) }
+      let member = JSONMember(name, try value())
+      openMembers.append(member)
       if try endOfList(UInt8(ascii: "}")) { break }
     }
-    if members.count > Self.fewMembers { try refuseDuplicates(members, offsets) }
+    let count = openMembers.count - first
+    let members = [JSONMember](unsafeUninitializedCapacity: count) { members, initialised in
+      for place in (0..<count).reversed() { members.initializeElement(at: place, to: openMembers.removeLast()) }
+      initialised = count
+    }
+    if count > Self.fewMembers { try refuseDuplicates(members, offsets) }
     return .object(members)
   }
 
@@ -205,21 +213,24 @@ struct JSONParser {
   private mutating func string() throws(JSONError) -> String {
     position += 1
     let start = position
-    try skipPlain()
+    let isASCII = try skipPlain()
     if bytes[position] == UInt8(ascii: "\"") {
       defer { position += 1 }
-      return try text(bytes[start..<position], at: start)
+      // The validating initialiser is not specialised, and looks up its types for each text.
+      guard isASCII else { return try text(bytes[start..<position], at: start) }
+      return bytes.withUnsafeBufferPointer {
+        String(decoding: UnsafeBufferPointer(rebasing: $0[start..<position]), as: UTF8.self)
+      }
     }
     var unescaped = scratch
     scratch = []
     unescaped.removeAll(keepingCapacity: true)
     unescaped.append(contentsOf: bytes[start..<position])
-    try check(start..<position)
+    if !isASCII { _ = try text(bytes[start..<position], at: start) }
     while bytes[position] != UInt8(ascii: "\"") {
       try escape(into: &unescaped)
       let run = position
-      try skipPlain()
-      try check(run..<position)
+      if try !skipPlain() { _ = try text(bytes[run..<position], at: run) }
       unescaped.append(contentsOf: bytes[run..<position])
     }
     position += 1
@@ -229,34 +240,21 @@ struct JSONParser {
     return result
   }
 
-  /// Stops at a quote or a backslash.
-  private mutating func skipPlain() throws(JSONError) {
-    var place = position
-    while place < bytes.count {
-      let byte = bytes[place]
-      if byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "\\") {
-        position = place
-        return
-      }
-      guard byte >= 0x20 else { throw error(.controlCharacter, at: place) }
-      place += 1
-    }
-    throw error(.endOfText, at: place)
+  /// Stops at a quote or a backslash. Returns whether the bytes before it are ASCII.
+  private mutating func skipPlain() throws(JSONError) -> Bool {
+    let run = bytes.withUnsafeBufferPointer { PlainRun(in: $0, from: position) }
+    guard run.end < bytes.count else { throw error(.endOfText, at: run.end) }
+    guard bytes[run.end] >= 0x20 else { throw error(.controlCharacter, at: run.end) }
+    position = run.end
+    return run.isASCII
   }
 
   private func text(_ slice: ArraySlice<UInt8>, at start: Int) throws(JSONError) -> String {
-    // The validating initialiser is not specialised, and looks up its types for each text.
-    if slice.allSatisfy({ $0 < 0x80 }) { return String(decoding: slice, as: UTF8.self) }
     guard let text = String(validating: slice, as: UTF8.self) else {
       throw error(.badUTF8, at: start + validPrefix(slice))
     }
     if limits.isInput, CombiningMarks.areExcessive(in: text) { throw error(.tooManyMarks, at: start) }
     return text
-  }
-
-  private func check(_ range: Range<Int>) throws(JSONError) {
-    if range.allSatisfy({ bytes[$0] < 0x80 }) { return }
-    _ = try text(bytes[range], at: range.lowerBound)
   }
 
   /// How many bytes stand before the first scalar that is not valid.

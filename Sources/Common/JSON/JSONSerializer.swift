@@ -10,9 +10,18 @@ extension JSONValue {
   /// The value as UTF-8. Numbers keep their text and members their order; strings are escaped only where they must be
   /// (RFC 8259 §7), so a compact text whose escapes are of that kind comes back byte for byte.
   public func serialized(_ style: JSONStyle = .compact) -> [UInt8] {
-    var serializer = JSONSerializer(style: style)
+    var bytes: [UInt8] = []
+    bytes.reserveCapacity(256)
+    serialize(style, into: &bytes)
+    return bytes
+  }
+
+  /// Appends ``serialized(_:)`` to `bytes`.
+  package func serialize(_ style: JSONStyle = .compact, into bytes: inout [UInt8]) {
+    var serializer = JSONSerializer(style: style, bytes: bytes)
+    bytes = []
     serializer.write(self, depth: 0)
-    return serializer.bytes
+    bytes = serializer.bytes
   }
 
   /// ``serialized(_:)`` as text.
@@ -21,11 +30,11 @@ extension JSONValue {
 
 struct JSONSerializer {
   private let style: JSONStyle
-  private(set) var bytes: [UInt8] = []
+  private(set) var bytes: [UInt8]
 
-  init(style: JSONStyle) {
+  init(style: JSONStyle, bytes: [UInt8]) {
     self.style = style
-    bytes.reserveCapacity(256)
+    self.bytes = bytes
   }
 
   mutating func write(_ value: JSONValue, depth: Int) {
@@ -50,10 +59,10 @@ struct JSONSerializer {
     _ open: Unicode.Scalar, _ close: Unicode.Scalar, _ items: [Item], _ depth: Int, _ body: (inout Self, Item) -> Void
   ) {
     bytes.append(UInt8(ascii: open))
-    for (position, item) in items.enumerated() {
+    for position in items.indices {
       if position > 0 { bytes.append(UInt8(ascii: ",")) }
       newLine(depth + 1)
-      body(&self, item)
+      body(&self, items[position])
     }
     if !items.isEmpty { newLine(depth) }
     bytes.append(UInt8(ascii: close))
@@ -69,15 +78,13 @@ struct JSONSerializer {
     bytes.append(UInt8(ascii: "\""))
     var text = text
     text.withUTF8 { utf8 in
-      var run = 0
-      for position in 0..<utf8.count {
-        let byte = utf8[position]
-        guard byte < 0x20 || byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "\\") else { continue }
-        bytes.append(contentsOf: UnsafeBufferPointer(rebasing: utf8[run..<position]))
-        escape(byte)
-        run = position + 1
+      var start = 0
+      while start < utf8.count {
+        let end = PlainRun(in: utf8, from: start).end
+        bytes.append(contentsOf: UnsafeBufferPointer(rebasing: utf8[start..<end]))
+        if end < utf8.count { escape(utf8[end]) }
+        start = end + 1
       }
-      bytes.append(contentsOf: UnsafeBufferPointer(rebasing: utf8[run...]))
     }
     bytes.append(UInt8(ascii: "\""))
   }

@@ -13,6 +13,19 @@ extension JSONValue {
     return elements[index]
   }
 
+  /// Visits the members of all objects at any depth, each before those that it holds.
+  package func forEachMember(_ visit: (_ name: String, _ value: JSONValue) -> Void) {
+    switch self {
+    case .object(let members):
+      for place in members.indices {
+        visit(members[place].name, members[place].value)
+        members[place].value.forEachMember(visit)
+      }
+    case .array(let elements): for place in elements.indices { elements[place].forEachMember(visit) }
+    case .null, .bool, .number, .string: break
+    }
+  }
+
   public var isNull: Bool { if case .null = self { true } else { false } }
   public var bool: Bool? { if case .bool(let value) = self { value } else { nil } }
   public var number: JSONNumber? { if case .number(let value) = self { value } else { nil } }
@@ -57,6 +70,7 @@ extension JSONValue {
   /// An object of members in this order; those without a value are left out.
   public static func object(present members: KeyValuePairs<String, JSONValue?>) -> JSONValue {
     var built: [JSONMember] = []
+    built.reserveCapacity(members.count)
     for (name, value) in members {
       guard let value else { continue }
       precondition(built.place(of: name) == nil, "two members of one name in an object")
@@ -106,8 +120,10 @@ extension JSONValue: ExpressibleByNilLiteral, ExpressibleByBooleanLiteral, Expre
 
 extension [JSONMember] {
   /// A loop over the members themselves would copy each value on the way.
-  func place(of name: String) -> Int? {
-    let length = name.utf8.count
-    return indices.first { self[$0].name.utf8.count == length && sameBytes(self[$0].name, name) }
+  func place(of name: String, from first: Int = 0) -> Int? {
+    withUnsafeBufferPointer { members in
+      for place in first..<members.count where sameBytes(members[place].name, name) { return place }
+      return nil
+    }
   }
 }

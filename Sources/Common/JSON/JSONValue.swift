@@ -76,9 +76,12 @@ extension JSONValue: CustomStringConvertible, CustomDebugStringConvertible {
 }
 
 /// Compares the bytes, because `==` takes different spellings of one letter for equal.
+/// ASCII has no other spelling of the same length.
+@inline(__always)
 func sameBytes(_ left: String, _ right: String) -> Bool {
-  guard left.utf8.count == right.utf8.count else { return false }
-  var left = left
-  var right = right
-  return left.withUTF8 { one in right.withUTF8 { one.elementsEqual($0) } }
+  left.utf8.count == right.utf8.count && left == right && (right.utf8Span.isKnownASCII || sameUTF8(left, right))
+}
+
+private func sameUTF8(_ left: String, _ right: String) -> Bool {
+  left.utf8.elementsEqual(right.utf8)
 }

@@ -121,11 +121,11 @@ public struct InputBuffer: Sendable {
       }
     } else {
       let size = max(Self.smallest, max(unread + needed, storage.count * 2))
-      var grown = [UInt8](repeating: 0, count: size)
-      storage.withUnsafeBytes { old in
-        grown.withUnsafeMutableBytes { $0.copyMemory(from: UnsafeRawBufferPointer(rebasing: old[head..<tail])) }
+      // The new room is not filled with zeros, because no byte beyond `tail` is ever read.
+      storage = [UInt8](unsafeUninitializedCapacity: size) { [storage, head, tail] grown, count in
+        _ = grown.initialize(fromContentsOf: storage[head..<tail])
+        count = size
       }
-      storage = grown
     }
     head = 0
     tail = unread

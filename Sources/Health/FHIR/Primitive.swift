@@ -1,4 +1,3 @@
-import QuartetBase
 import QuartetJSON
 
 /// A primitive datatype (http://hl7.org/fhir/R4/datatypes.html).
@@ -23,7 +22,7 @@ enum Primitive: String, Sendable, CaseIterable {
     default:
       guard let text = value.string else { return .wrongKind("a text") }
       if text.isEmpty { return .empty }
-      return hasForm(text.utf8) ? nil : .format(self)
+      return hasForm(text) ? nil : .format(self)
     }
   }
 
@@ -55,19 +54,23 @@ enum Primitive: String, Sendable, CaseIterable {
     (self == .string || self == .markdown) && value.string?.utf8.allSatisfy(Self.isSpace) == true
   }
 
-  private func hasForm(_ text: String.UTF8View) -> Bool {
+  private func hasForm(_ string: String) -> Bool {
+    let text = string.utf8
     switch self {
     case .string, .markdown: return true
     case .code: return Self.isCode(text)
     case .id: return (1...64).contains(text.count) && text.allSatisfy(Self.isOfID)
     case .xhtml: return text.first { !Self.isSpace($0) } == UInt8(ascii: "<")
-    case .uri, .url, .canonical: return !text.contains(where: Self.isSpace)
+    case .uri, .url, .canonical:
+      let bytes = string.utf8Span.span
+      for place in bytes.indices where Self.isSpace(bytes[place]) { return false }
+      return true
     case .oid: return Self.isOID(text)
     case .uuid: return Self.isUUID(text)
-    case .date: return DateForm(text)?.precision ?? .second <= .day
-    case .dateTime: return DateForm(text) != nil
-    case .instant: return DateForm(text)?.precision == .second
-    case .time: return DateForm.isTime(Array(text)[...])
+    case .date: return DateForm(string)?.precision ?? .second <= .day
+    case .dateTime: return DateForm(string) != nil
+    case .instant: return DateForm(string)?.precision == .second
+    case .time: return DateForm.isTime(string.utf8Span.span)
     case .base64Binary: return Base64.isWellFormed(text)
     case .boolean, .integer, .unsignedInt, .positiveInt, .decimal: return false
     }
@@ -110,63 +113,5 @@ enum Primitive: String, Sendable, CaseIterable {
       && parts.allSatisfy { part in
         part.allSatisfy { (0x30...0x39).contains($0) || (0x61...0x66).contains($0 | 0x20) }
       }
-  }
-}
-
-/// A date or a date and time as FHIR writes them, as far as they go; days are days of the calendar.
-struct DateForm: Hashable {
-  enum Precision: Int, Comparable {
-    case year, month, day, second
-    static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
-  }
-
-  let precision: Precision
-
-  init?(_ text: String.UTF8View) {
-    let bytes = Array(text)
-    let halves = bytes.split(separator: UInt8(ascii: "T"), maxSplits: 1, omittingEmptySubsequences: false)
-    let parts = halves[0].split(separator: UInt8(ascii: "-"), omittingEmptySubsequences: false)
-    guard parts.count <= 3, let year = Self.number(parts[0], 4), year > 0 else { return nil }
-    var precision = Precision.year
-    if parts.count > 1 {
-      guard let month = Self.number(parts[1], 2), (1...12).contains(month) else { return nil }
-      precision = .month
-      if parts.count > 2 {
-        guard let day = Self.number(parts[2], 2), (1...CivilDate.days(inMonth: month, of: year)).contains(day) else { return nil }
-        precision = .day
-      }
-    }
-    if halves.count > 1 {
-      guard precision == .day, Self.isZonedTime(halves[1]) else { return nil }
-      precision = .second
-    }
-    self.precision = precision
-  }
-
-  static func isTime(_ text: ArraySlice<UInt8>) -> Bool {
-    let parts = text.split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
-    guard parts.count == 3, let hour = number(parts[0], 2), hour < 24, let minute = number(parts[1], 2), minute < 60
-    else { return false }
-    let seconds = parts[2].split(separator: UInt8(ascii: "."), maxSplits: 1, omittingEmptySubsequences: false)
-    guard let second = number(seconds[0], 2), second <= 60 else { return false }
-    return seconds.count == 1 || !seconds[1].isEmpty && seconds[1].allSatisfy { (0x30...0x39).contains($0) }
-  }
-
-  private static func isZonedTime(_ text: ArraySlice<UInt8>) -> Bool {
-    if text.last == UInt8(ascii: "Z") { return isTime(text.dropLast()) }
-    let zone = text.suffix(6)
-    guard zone.count == 6, let sign = zone.first, [UInt8(ascii: "+"), UInt8(ascii: "-")].contains(sign) else {
-      return false
-    }
-    let parts = zone.dropFirst().split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
-    guard parts.count == 2, let hour = number(parts[0], 2), let minute = number(parts[1], 2), minute < 60,
-      hour < 14 || hour == 14 && minute == 0
-    else { return false }
-    return isTime(text.dropLast(6))
-  }
-
-  private static func number(_ text: ArraySlice<UInt8>, _ digits: Int) -> Int? {
-    guard text.count == digits, text.allSatisfy({ (0x30...0x39).contains($0) }) else { return nil }
-    return text.reduce(0) { $0 * 10 + Int($1 - 0x30) }
   }
 }

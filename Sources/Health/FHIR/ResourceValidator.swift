@@ -92,7 +92,10 @@ struct Walk {
     case index(Int)
   }
 
-  init(_ rules: ResourceValidator) { self.rules = rules }
+  init(_ rules: ResourceValidator) {
+    self.rules = rules
+    path.reserveCapacity(16)
+  }
 
   // MARK: Issues
 
@@ -171,22 +174,24 @@ struct Walk {
   private mutating func object(_ members: [JSONMember], _ place: Int, isResource: Bool = false) {
     let shape = schema.shapes[place]
     if members.isEmpty { return say(.empty) }
-    /// The member that stands for each element.
-    var found = [String?](repeating: nil, count: shape.elements.count)
+    var found: Schema.ElementSet = 0
     /// Elements that a misspelt member was meant for.
-    var meant: Set<Int> = []
-    for member in members {
+    var meant: Schema.ElementSet = 0
+    for position in members.indices {
+      let member = members[position]
       if isResource, member.name == "resourceType" { continue }
       let isCompanion = member.name.utf8.first == UInt8(ascii: "_")
-      let name = isCompanion ? String(member.name.dropFirst()) : member.name
-      guard let known = shape.members[name], !isCompanion || known.content.isPrimitive else {
-        meant.formUnion(unknown(member.name, shape))
+      guard let (name, known) = shape.known(member.name) else {
+        meant |= unknown(member.name, shape)
         continue
       }
-      if let other = found[known.element], other != name {
-        within(name) { $0.say(.secondChoice(other)) }
+      if found & 1 << known.element != 0,
+        let other = members[..<position].compactMap({ shape.known($0.name) }).last(where: { $1.element == known.element }),
+        other.name != name
+      {
+        within(name) { $0.say(.secondChoice(other.name)) }
       }
-      found[known.element] = name
+      found |= 1 << known.element
       let isList = shape.elements[known.element].isList
       if isCompanion {
         within(member.name) { $0.companion(member.value, isList: isList) }
@@ -196,9 +201,9 @@ struct Walk {
         within(name) { $0.value(member.value, known.content, isList: isList, companion: companion) }
       }
     }
-    for (position, element) in shape.elements.enumerated()
-    where element.isRequired && found[position] == nil && !meant.contains(position) {
-      missing(element.name)
+    let lacking = shape.required & ~found & ~meant
+    if lacking != 0 {
+      for position in shape.elements.indices where lacking & 1 << position != 0 { missing(shape.elements[position].name) }
     }
     check(members, shape)
   }
@@ -210,22 +215,22 @@ struct Walk {
   }
 
   /// - Returns: the elements that the member may have been meant for.
-  private mutating func unknown(_ name: String, _ shape: Schema.Shape) -> Set<Int> {
+  private mutating func unknown(_ name: String, _ shape: Schema.Shape) -> Schema.ElementSet {
     let shown = Self.shown(name)
     if STU3.standard.elements[shape.name]?.contains(shown) ?? false {
       say(.stu3(what: "'\(shown)' in \(shape.name)"))
-      return []
+      return 0
     }
     guard suggestsNames else {
       say(.unknownElement(shown, nearest: nil))
-      return []
+      return 0
     }
     let names = shape.members.keys.sorted()
     // A difference in capitals alone is nearer than any other.
     let nearest =
       names.first { $0.lowercased() == shown.lowercased() } ?? Spelling.nearest(to: shown, in: names)
     say(.unknownElement(shown, nearest: shown.isEmpty ? nil : nearest))
-    return nearest.flatMap { shape.members[$0]?.element }.map { [$0] } ?? []
+    return nearest.flatMap { shape.members[$0]?.element }.map { 1 << $0 } ?? 0
   }
 
   // MARK: Values
@@ -238,7 +243,8 @@ struct Walk {
     guard let elements = value.array else { return say(value.isNull ? .null : .notAList) }
     if elements.isEmpty { return say(.empty) }
     lists += 1
-    for (index, element) in elements.enumerated() {
+    for index in elements.indices {
+      let element = elements[index]
       if element.isNull, case .object? = companion?[index] { continue }
       path.append(.index(index))
       single(element, content)
@@ -297,7 +303,7 @@ struct Walk {
       != members.contains { $0.name == "extension" }
   }
 
-  private func text(_ name: String, _ members: [JSONMember]) -> String? { members.first { $0.name == name }?.value.string }
+  private func text(_ name: String, _ members: [JSONMember]) -> String? { JSONValue.object(members)[name]?.string }
 
   /// This is only a warning, because clusters hold such periods and their exports must import whole.
   private mutating func checkPeriod(_ members: [JSONMember]) {
@@ -338,6 +344,17 @@ struct Walk {
   private mutating func checkCoding(_ members: [JSONMember]) {
     guard let fault = SNOMEDCode.fault(system: text("system", members), code: text("code", members)) else { return }
     within("code") { $0.say(.identifier(fault), $0.rules.identifierSeverity) }
+  }
+}
+
+extension Schema.Shape {
+  /// Looks up a member's name. The companion `_name` of a primitive stands for `name`.
+  @inline(__always)
+  fileprivate func known(_ given: String) -> (name: String, member: Schema.Member)? {
+    let isCompanion = given.utf8.first == UInt8(ascii: "_")
+    let name = isCompanion ? String(given.dropFirst()) : given
+    guard let member = members[name], !isCompanion || member.content.isPrimitive else { return nil }
+    return (name, member)
   }
 }
 

@@ -10,8 +10,12 @@ struct Schema: Sendable {
     var members: [String: Member] = [:]
     var isResource = false
     /// No resource is of such a type itself: it is what others have in common.
-    var isAbstract: Bool { ["Resource", "DomainResource"].contains(name) }
+    var isAbstract: Bool { name == "Resource" || name == "DomainResource" }
+    var required: ElementSet = 0
   }
+
+  /// One bit for each place in ``Shape/elements``.
+  typealias ElementSet = UInt128
 
   struct Element: Sendable {
     /// Of a choice with its `[x]`.
@@ -138,6 +142,8 @@ extension Schema {
     if types == ["open"] { types = open }
     shape.elements.append(
       Element(name: name, isRequired: mark == "!" || mark == "+", isList: mark == "*" || mark == "+"))
+    precondition(shape.elements.count <= ElementSet.bitWidth, "\(owner) has too many elements")
+    if shape.elements.last?.isRequired == true { shape.required |= 1 << (shape.elements.count - 1) }
     for type in types {
       let member =
         name.hasSuffix("[x]") ? name.dropLast(3) + type.prefix(1).uppercased() + type.dropFirst() : name[...]

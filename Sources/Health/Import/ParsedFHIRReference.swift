@@ -22,8 +22,10 @@ package enum ParsedFHIRReference: Hashable {
       self = .contained
     } else if text.hasPrefix("urn:") {
       self = .urn
-    } else if let mark = text.firstIndex(of: "?"), Self.isType(text[..<mark]) {
+    } else if let mark = text.utf8.firstIndex(of: UInt8(ascii: "?")), Self.isType(text[..<mark]) {
       self = .conditional(type: String(text[..<mark]), query: String(text[text.index(after: mark)...]))
+    } else if let local = LocalReference(text), Self.types.contains(local.type) {
+      self = .relative(type: local.type, id: local.id.text)
     } else {
       let parts = Self.withoutVersion(text).split(separator: "/", omittingEmptySubsequences: false)
       guard parts.count >= 2, Self.isType(parts[parts.count - 2]), ResourceID(String(parts[parts.count - 1])) != nil
@@ -44,7 +46,8 @@ package enum ParsedFHIRReference: Hashable {
 
   /// Removes `/_history/N` from a reference, because the cluster numbers versions itself.
   static func withoutVersion(_ text: String) -> Substring {
-    guard let version = text.firstRange(of: "/_history/") else { return text[...] }
+    // The search for a text is slow, and most references have no underscore.
+    guard text.utf8.contains(UInt8(ascii: "_")), let version = text.firstRange(of: "/_history/") else { return text[...] }
     return text[..<version.lowerBound]
   }
 

@@ -7,7 +7,7 @@ package enum ReferenceScanner {
   static let patientMembers = PatientReference.members
   static let encounterMembers = ["encounter", "context"]
   /// The fields of type `uri` that may refer to an entry of the same bundle (http://hl7.org/fhir/R4/http.html#trules).
-  static let uriMembers: Set<String> = ["url", "valueUri", "valueUrl", "valueCanonical"]
+  static let uriMembers: [String] = ["url", "valueUri", "valueUrl", "valueCanonical"]
 
   /// All references; those to the patient and the encounter come first.
   static func all(in resource: JSONValue) -> [(role: ImportCatalogue.Reference.Role, value: JSONValue)] {
@@ -20,7 +20,7 @@ package enum ReferenceScanner {
     // Search the remaining fields, including a `subject` or `context` that is not itself a reference. An Account has a
     // list of subjects, and a DocumentReference nests references inside its context.
     for member in resource.members ?? []
-    where !(patientMembers + encounterMembers).contains(member.name) || member.value["reference"]?.string == nil {
+    where member.value["reference"]?.string == nil || !(patientMembers + encounterMembers).contains(member.name) {
       gather(member.value, into: &found)
     }
     for link in merges(in: resource) {
@@ -31,7 +31,11 @@ package enum ReferenceScanner {
 
   /// Collects the values of all ``uriMembers`` at any depth, such as attachment URLs.
   static func uris(in value: JSONValue) -> [String] {
-    uriMembers.compactMap { value[$0]?.string } + (value.array ?? value.members?.map(\.value) ?? []).flatMap(uris)
+    var found: [String] = []
+    value.forEachMember { name, value in
+      if let text = value.string, uriMembers.contains(name) { found.append(text) }
+    }
+    return found
   }
 
   /// The resource's relative attachment URLs, such as `Binary/1`. They use the source's ids, as references do.

@@ -63,12 +63,8 @@ struct RangeGathering {
     more = page.result.more
     isDone = !more || wanted > 0 && taken >= wanted
     guard !isDone else { return }
-    guard let last = page.result.items.last else { throw .mismatch(.notApplied) }
-    if query.reverse {
-      query.range.end = last.key
-    } else {
-      query.range.start = last.key.successor
-    }
+    guard let rest = query.rest(after: page.result) else { throw .mismatch(.notApplied) }
+    query = rest
     if request.isFinishedHere {
       guard taken < limits.sortKeysMax, bytes < limits.sortBytesMax else { throw .tooMuchToSort(limits) }
     } else if bytes >= limits.rangeBytesMax {
@@ -95,7 +91,7 @@ struct RangeGathering {
     let result = request.finish(RangeResult(items: rows, more: more, count: count))
     rows = []
     try text.append(result.items)
-    return text.takeAnswer(header, more: result.more, count: result.count)
+    return text.takeAnswer(header, more: result.more, count: count)
   }
 }
 

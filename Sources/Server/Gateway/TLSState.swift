@@ -11,7 +11,9 @@ extension Gateway {
     public var knowsRevocations: Bool
     /// Describes why the node's certificate is expired or not yet valid. Nil while it is valid.
     public var dateProblem: String?
-    package var rules = AccessRules()
+    package var rules = Self.builtInRules
+    /// Each request makes a state, and making the rules would cost more than checking them.
+    private static let builtInRules = AccessRules()
     /// The name in the node's certificate.
     package var node: Principal?
 

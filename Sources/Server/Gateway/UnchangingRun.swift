@@ -79,7 +79,7 @@ struct UnchangingRun {
       // An oversized read is truncated, whereas an oversized transaction is refused. So if the result is too large or
       // incomplete, let the cluster run the transaction.
       let wanted =
-        query.countOnly ? 0 : min(result.count, query.limit > 0 ? min(query.limit, Limits.rangeKeysMax) : .max)
+        query.countOnly ? 0 : min(result.count ?? 0, query.limit > 0 ? min(query.limit, Limits.rangeKeysMax) : .max)
       guard bytes <= Limits.rangeBytesMax, result.items.count == wanted else { throw .changes }
       return .range(result)
     }

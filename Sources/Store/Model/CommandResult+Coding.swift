@@ -143,7 +143,7 @@ extension RangeResult {
     writer.u32(UInt32(items.count))
     for item in items { item.write(to: &writer, form: form) }
     writer.bool(more)
-    writer.i64(Int64(count))
+    writer.i64(Int64(count ?? items.count))
   }
 
   /// Reads the canonical form.

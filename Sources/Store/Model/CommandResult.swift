@@ -58,9 +58,10 @@ public struct RangeResult: Hashable, Sendable {
   public var items: [KeyValue]
   /// Whether keys of the range are left beyond the limit.
   public var more: Bool
-  /// All keys of the range, whatever the limit.
-  public var count: Int
-  public init(items: [KeyValue], more: Bool, count: Int) {
+  /// All keys of the range. It is nil if `range` left keys beyond its limit, because counting them would cost more than
+  /// the page itself. Ask with `countOnly` then.
+  public var count: Int?
+  public init(items: [KeyValue], more: Bool, count: Int?) {
     self.items = items
     self.more = more
     self.count = count

@@ -11,16 +11,19 @@ import QuartetModel
 /// | … | changes: keyspace, the query, consistency. cut: the cut. backup: wants a base (1) |
 /// | … | version 7 of a read: the same, and then the caller for whom it is forwarded |
 /// | … | version 8 of propose: the same, and then the time left in milliseconds (4) |
+/// | … | version 9 of a read: as version 7, and then the confirmed revision (8), skips the count (1) |
 ///
 /// The form of hello never changes.
 extension ClientRequest: WireForm {
-  /// The version of every request that this program writes, except for a forwarded read and a write with its time left.
+  /// The version of every request that this program writes, except for those that need a later one.
   public static let version: UInt16 = 1
   private static let forwardedVersion: UInt16 = 7
   private static let timedVersion: UInt16 = 8
+  private static let hintedVersion: UInt16 = Versions.protocolOfReadHints
 
   private var versionNeeded: UInt16 {
     switch body {
+    case .read(_, let read) where read.confirmedRevision > .zero || read.skipsCount: Self.hintedVersion
     case .read(_, let read) where !read.forwardedFor.isEmpty: Self.forwardedVersion
     case .propose where timeLeft != nil: Self.timedVersion
     default: Self.version
@@ -29,7 +32,8 @@ extension ClientRequest: WireForm {
 
   public func encode(into writer: inout ByteWriter) {
     writer.u8(body.tag)
-    writer.u16(versionNeeded)
+    let version = versionNeeded
+    writer.u16(version)
     writer.u64(number)
     switch body {
     case .hello(let hello): hello.write(to: &writer)
@@ -40,7 +44,11 @@ extension ClientRequest: WireForm {
     case .read(let keyspace, let read):
       writer.text(keyspace)
       read.write(to: &writer)
-      if !read.forwardedFor.isEmpty { writer.text(read.forwardedFor) }
+      if version >= Self.forwardedVersion { writer.text(read.forwardedFor) }
+      if version >= Self.hintedVersion {
+        writer.u64(read.confirmedRevision.rawValue)
+        writer.bool(read.skipsCount)
+      }
     case .cluster, .status, .identity: break
     case .genesis(let record): writer.blob(record)
     case .digest(let keyspace, let query):
@@ -65,13 +73,19 @@ extension ClientRequest: WireForm {
     var reader: ByteReader = payload
     let tag = try reader.u8("request kind")
     let version = try reader.u16("request version")
-    guard version == Self.version || version == Self.forwardedVersion || version == Self.timedVersion else {
+    guard version == Self.version || (Self.forwardedVersion...Self.hintedVersion).contains(version) else {
       throw .unknownVersion(version)
     }
     number = try reader.u64("request number")
     body = try Body(tag: tag, from: &reader)
-    if version == Self.forwardedVersion, case .read(let keyspace, var read) = body {
+    if version == Self.forwardedVersion || version == Self.hintedVersion, case .read(let keyspace, var read) = body {
       read.forwardedFor = try reader.text("read's caller", limit: Principal.bytesMax)
+      if version == Self.hintedVersion {
+        read.confirmedRevision = try reader.revision("confirmed revision")
+        let skipsCount = try reader.bool("skips the count")
+        read.skipsCount = skipsCount
+        guard read.skipsCount == skipsCount else { throw .invalid(field: "skips the count") }
+      }
       body = .read(keyspace: keyspace, read)
     }
     if version == Self.timedVersion, case .propose = body {

@@ -88,12 +88,12 @@ extension KeyValue: WirePart {
   }
 }
 
-/// Rows (list), more (1), count (8).
+/// Rows (list), more (1), count (8). The count means nothing if the read skips it.
 extension RangeResult: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.list(items)
     writer.bool(more)
-    writer.i64(Int64(count))
+    writer.i64(Int64(count ?? items.count))
   }
 
   init(from reader: inout ByteReader) throws(DecodeError) {

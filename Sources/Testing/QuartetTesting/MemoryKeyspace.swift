@@ -195,7 +195,7 @@ public final class MemoryKeyspace: ChangeSource {
       case .rows(let rows)?:
         found.items += rows.items
         found.more = rows.more
-        found.count += rows.count
+        found.count? += rows.count ?? 0
       case .refused(let refusal)?:
         throw QuartetError(code: QuartetError.Code(refusal: refusal), outcome: .notApplied, message: "\(refusal)")
       case nil: preconditionFailure("rows in memory cannot be read")

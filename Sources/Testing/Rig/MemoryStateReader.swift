@@ -64,7 +64,8 @@ final class MemoryStateReader: StateReader {
   private func range(_ query: RangeQuery) throws(ReadError) -> (value: ReadResult.Value, revision: Revision) {
     let state = try state(asOf: query.revision)
     let revision = query.revision > .zero ? query.revision : state.header.revision
-    var result = RangeResult(items: [], more: false, count: state.count(query.range, asOf: revision))
+    let count = state.count(query.range, asOf: revision)
+    var result = RangeResult(items: [], more: false, count: count)
     guard !query.countOnly else { return (.range(result), revision) }
     let limit = query.limit > 0 ? min(query.limit, Limits.rangeKeysMax) : Limits.rangeKeysMax
     let rows = state.rows(
@@ -72,7 +73,7 @@ final class MemoryStateReader: StateReader {
     var page = AnswerPage()
     result.items = Array(rows.prefix { page.takes($0) })
     if !query.keysOnly { try checkSeals(of: result.items.lazy.map(\.key)) }
-    result.more = result.count > result.items.count
+    result.more = count > result.items.count
     return (.range(result), revision)
   }
 

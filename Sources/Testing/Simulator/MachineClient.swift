@@ -20,6 +20,12 @@ final class MachineClient {
   /// The nodes that relay some of those links.
   var relays: [UInt64: Int] = [:]
   var nextTick = Moment.never
+  /// The clock that the machine is given.
+  var clock = NodeClock(at: .zero, reading: .zero)
+  /// Set while the process is paused. Its clock runs on, and its events wait.
+  var pause: (until: Moment, events: [ClientEvent])?
+  /// Draws the clock and the pauses, so that they do not change the world's other draws.
+  var aside: SplitMix64
   /// Whom the nodes take it for. Without one, they run as without TLS.
   var caller: Caller?
   /// The bytes a second that its link carries towards the nodes, and when it has carried all that it was given.
@@ -33,11 +39,13 @@ final class MachineClient {
     let configuration = ClientConfiguration(
       addresses: addresses, nation: nation.description, timeout: .seconds(6), sessionTimeToLive: sessionTimeToLive)
     machine = ClientMachine(configuration, seed: seed)
+    aside = SplitMix64(seed: seed, stream: 1)
     self.width = width
     self.isRoaming = isRoaming
   }
 
-  var deadline: Moment { machine.readDeadline() }
+  /// In true time.
+  var deadline: Moment { pause?.until ?? clock.moment(of: machine.readDeadline()) }
 
   /// Returns when a request has crossed the uplink.
   func departure(of request: ClientRequest, at now: Moment) -> Moment {

@@ -267,7 +267,7 @@ extension World {
       return storageFailed(node, StorageFailure(error, of: "state file"))
     }
     let done: ReplicaEvent = .readDone(ReadDone(id: job.id, group: job.group, result: result))
-    guard let time = nodes[node].timePerWork, case .value(.range(let range), _) = result, range.count > 1 else {
+    guard let time = nodes[node].timePerWork, case .value(.range(let range), _) = result, range.count ?? 0 > 1 else {
       return arrive(node, done)
     }
     // One reader takes the reads of several keys in their order of arrival.
@@ -315,7 +315,7 @@ extension RangeResult {
   /// The work of reading it, in the measure of writes.
   fileprivate var work: Int {
     var cost = Evaluation.Cost()
-    cost.keys = count
+    cost.keys = count ?? 0
     cost.bytes = items.reduce(0) { $0 + $1.key.bytes.count + ($1.value?.bytes.count ?? 0) }
     return cost.work
   }

@@ -11,6 +11,7 @@ extension World {
 
   func useMachine(_ client: Int) {
     clients[client].machine = newMachine(client, width: 1 + random.below(3), isRoaming: random.oneIn(3))
+    skewClock(ofClient: client)
     tell(client, .started)
     for _ in 1..<(clients[client].machine?.width ?? 1) {
       queue.schedule(.clientActs(client: client), at: now + .milliseconds(Int64(client)))
@@ -52,6 +53,7 @@ extension World {
     else { return }
     clients[position].machine?.calls[call.id] = call
     tell(position, .call(CallID(call.id), asked))
+    pauseSometimes(position, during: call)
   }
 
   /// The process of the machine is gone; another one takes its place and begins anew.
@@ -65,15 +67,25 @@ extension World {
       if let call = clients[position].machine?.calls.removeValue(forKey: id) { abandon(call) }
     }
     clients[position].machine = newMachine(position, width: gone.width, isRoaming: gone.isRoaming)
+    skewClock(ofClient: position)
     tell(position, .started)
     for _ in 0..<gone.width { queue.schedule(.clientActs(client: position), at: now + thinkTime()) }
   }
 
   /// Hands the machine an event and carries out what comes of it.
   func tell(_ position: Int, _ event: ClientEvent) {
+    guard let client = clients[position].machine else { return }
+    guard client.pause == nil else {
+      client.pause?.events.append(event)
+      return
+    }
     var effects: [ClientEffect] = []
-    clients[position].machine?.machine.handle(event, at: now, into: &effects)
+    client.machine.handle(event, at: client.clock.reading(at: now), into: &effects)
     for effect in effects { carryOut(position, effect) }
+    scheduleTick(ofClient: position)
+  }
+
+  func scheduleTick(ofClient position: Int) {
     guard let due = clients[position].machine?.deadline, due != .never else { return }
     let next = max(due, now + .microseconds(1))
     guard next != clients[position].machine?.nextTick else { return }
@@ -84,6 +96,7 @@ extension World {
   func clientTick(_ position: Int, _ due: Moment) {
     guard clients[position].machine?.nextTick == due else { return }
     clients[position].machine?.nextTick = .never
+    for event in clients[position].machine?.pause.take()?.events ?? [] { tell(position, event) }
     tell(position, .tick)
   }
 
@@ -223,7 +236,9 @@ extension World {
     }
     queue.schedule(.clientActs(client: position), at: now + thinkTime())
     switch result {
-    case .success(let reply): if let answer = answer(to: pending, reply) { conclude(pending, answer) }
+    case .success(let reply):
+      checkAge(of: reply, to: pending)
+      if let answer = answer(to: pending, reply) { conclude(pending, answer) }
     case .failure(let failure): failed(position, pending, failure)
     }
   }

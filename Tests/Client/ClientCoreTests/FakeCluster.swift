@@ -25,6 +25,7 @@ final class FakeCluster {
     /// The path from the client has a wrong MTU: a connection is dead after its first write.
     var dropsWrites = false
     var supplier = "a"
+    var version = Versions.protocolRange.upperBound
     /// The holder of the certificate that it shows. Nil without TLS.
     var certificate: Principal?
     /// It answers everything but reads.
@@ -103,6 +104,7 @@ final class FakeCluster {
   var accepted: [Int] = []
   var dialled: [String] = []
   var reads: [(server: Int, at: Moment)] = []
+  private(set) var lastRead: ReadRequest?
   private(set) var mapRequests = 0
   private var deadLinks: Set<LinkID> = []
 
@@ -433,11 +435,14 @@ final class FakeCluster {
   }
 
   private func serve(_ server: Int, _ link: LinkID, _ request: ClientRequest) {
-    if case .read = request.body { reads.append((server, now)) }
+    if case .read(_, let read) = request.body {
+      reads.append((server, now))
+      lastRead = read
+    }
     if case .cluster = request.body { mapRequests += 1 }
     switch request.body {
     case .read where servers[server].hasStuckReaders: break
-    case .hello: answer(server, link, request.number, .hello(version: Versions.protocolRange.upperBound))
+    case .hello: answer(server, link, request.number, .hello(version: servers[server].version))
     case .cluster: answer(server, link, request.number, .cluster(map(server)))
     case .propose(let keyspace, let command):
       guard servers[server].leader == server else {

@@ -4,6 +4,7 @@ import QuartetClient
 import QuartetModel
 import QuartetTestSupport
 import QuartetTesting
+import Synchronization
 import Testing
 
 @Suite("No form is silently short, and one put takes every condition", .hangLimit)
@@ -36,6 +37,25 @@ struct WholeFormTests {
     for number in 20..<90 { try await store.put("big/\(number)", value) }
     let error = await failure { _ = try await store.range(prefix: "big/") }
     #expect(error?.code == .tooLarge && error?.message.contains("allRows") == true)
+  }
+
+  @Test("A page is counted only if it is the whole range, or the first of a walk", arguments: [false, true])
+  func counts(reverse: Bool) async throws {
+    let keys = (10..<35).map { Key("k/\($0)") }
+    for key in keys { try await store.put(key, "v") }
+    for (limit, count) in [(24, nil), (25, 25), (0, 25)] {
+      #expect(try await store.range(prefix: "k/", limit: limit).value.count == count)
+      #expect(try await store.stale(maxAge: .seconds(1)).range(prefix: "k/", limit: limit).staleValue.count == count)
+    }
+    let skipped = Mutex<[Bool]>([])
+    store.intercept { call in
+      if case .read(.range(let query)) = call { skipped.withLock { $0.append(query.skipsCount) } }
+      return .normal
+    }
+    var pages: [RangeResult] = []
+    for try await page in store.pages(RangeQuery(range: .all, reverse: reverse), size: 10) { pages.append(page.value) }
+    #expect(pages.flatMap(\.items).map(\.key) == (reverse ? keys.reversed() : keys))
+    #expect(pages.map(\.count) == [25, 15, 5] && skipped.withLock { $0 } == [false, true, true])
   }
 
   @Test("An idempotency key updates one key once, and no other")

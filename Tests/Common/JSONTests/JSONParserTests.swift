@@ -14,6 +14,23 @@ private func outcome(_ bytes: [UInt8], limits: JSONLimits = JSONLimits()) -> Str
 private func outcome(_ text: String) -> String { outcome(Array(text.utf8)) }
 
 @Suite struct JSONParserTests {
+  @Test("Each byte means the same at every place of a string")
+  func everyPlace() {
+    for byte in UInt8.min...UInt8.max where byte != 0x22 && byte != 0x5C {
+      for before in 0..<18 {
+        let bytes = [0x22] + [UInt8](repeating: 0x61, count: before) + [byte] + Array("bcdefghij\"".utf8)
+        let refusal: JSONError.Reason? = byte < 0x20 ? .controlCharacter : byte >= 0x80 ? .badUTF8 : nil
+        #expect(outcome(bytes) == refusal.map { "\($0) @\(before + 1)" } ?? String(decoding: bytes, as: UTF8.self))
+      }
+    }
+    for special in [#"\""#, #"\\"#, #"\n"#, #"\u001f"#, "é"] {
+      for before in 0..<18 {
+        let text = "[\"\(String(repeating: "a", count: before))\(special)\",\"é-bcdefghij\"]"
+        #expect(outcome(text) == text)
+      }
+    }
+  }
+
   @Test(
     "Compact texts in canonical escapes come back byte for byte",
     arguments: [

@@ -241,6 +241,22 @@ private func patient(_ members: String) throws -> [String] {
     for value in values { #expect(try takes(type, value), "\(type) \(value)") }
   }
 
+  @Test("A date and time with one typing error is valid exactly if R4's pattern matches it")
+  func mistypedTimes() throws {
+    let time = #"([01]\d|2[0-3]):[0-5]\d:([0-5]\d|60)(\.\d+)?(Z|[+-]((0\d|1[0-3]):[0-5]\d|14:00))"#
+    let pattern = try Regex(#"(?!0000)\d{4}(-(0[1-9]|1[0-2])(-(0[1-9]|[12]\d|3[01])(T\#(time))?)?)?"#)
+    for valid in ["2020-01-10T13:00:00.12+10:00", "1000-10-20T20:50:50Z"].map(Array.init) {
+      for place in valid.indices {
+        let typed = ["0", "4", "6", "-", ":", ".", "T", "Z", "+", "", "00"].map {
+          String(valid[..<place]) + $0 + String(valid[(place + 1)...])
+        }
+        for text in typed + [String(valid[...place])] {
+          #expect(try takes("DateTime", "\"\(text)\"") == (text.wholeMatch(of: pattern) != nil), "\(text)")
+        }
+      }
+    }
+  }
+
   @Test(
     "Others are not",
     arguments: [

@@ -72,7 +72,7 @@ struct ProtocolVersionTests {
     log-level = "error"
     """
 
-  @Test("A client that also knows other versions is answered in version 8", arguments: [1...8, 8...8, 8...10])
+  @Test("A client that also knows other versions is answered in the highest shared one", arguments: [1...8, 8...8, 8...10])
   func status(_ offered: ClosedRange<UInt16>) throws {
     let node = try NodeServer.start(try NodeConfiguration(parsing: Self.settings), storage: .memory)
     defer {
@@ -81,7 +81,7 @@ struct ProtocolVersionTests {
     }
     let client = try PlainClient(node.client)
     let greeting = try ClientReply(decoding: try client.ask(.hello(ClientHello(versions: offered, name: "test"))))
-    #expect(greeting.body == .hello(version: 8))
+    #expect(greeting.body == .hello(version: min(offered.upperBound, 9)))
     let bytes = try client.ask(.status)
     // Bytes 1 and 2 of a reply, after its kind, hold its format version.
     #expect(bytes[1...2] == [8, 0])
@@ -92,7 +92,7 @@ struct ProtocolVersionTests {
     #expect(status.node == "solo")
   }
 
-  @Test("Who has no version in common is told which one there is, and what to do", arguments: [1...1, 1...7, 9...10])
+  @Test("Who has no version in common is told which one there is, and what to do", arguments: [1...1, 1...7, 10...11])
   func none(_ offered: ClosedRange<UInt16>) throws {
     let node = try NodeServer.start(try NodeConfiguration(parsing: Self.settings), storage: .memory)
     defer {
@@ -106,6 +106,6 @@ struct ProtocolVersionTests {
       return
     }
     #expect(failure.code == .unsupported)
-    #expect(failure.message.contains("8 to 8") && failure.message.contains("UPGRADE.md"))
+    #expect(failure.message.contains("8 to 9") && failure.message.contains("UPGRADE.md"))
   }
 }

@@ -12,6 +12,7 @@ extension Golden {
         keyspace: "wales", ChangeQuery(range: KeyRange(prefix: "q/"), after: Revision(40), through: Revision(99)),
         .linearizable)),
     Sample("read-forwarded", ClientRequest(number: 1, body: .read(keyspace: "wales", forwardedRead)), version: 7),
+    Sample("read-hinted", ClientRequest(number: 1, body: .read(keyspace: "wales", hintedRead)), version: 9),
     Sample("propose-timed", timedProposal, version: 8),
     request("backup", .backup(wantsBase: true)),
     request("cut", .cut(SupplierCut(supplier: "b", purpose: .drill))),
@@ -172,6 +173,13 @@ extension Golden {
     var request = ClientRequest(number: 1, body: .propose(keyspace: "wales", command: [1, 2, 3]))
     request.timeLeft = .milliseconds(4_990)
     return request
+  }
+
+  private static var hintedRead: ReadRequest {
+    var read = ReadRequest(
+      consistency: .stale(maxAge: .seconds(5), notBefore: .zero), query: .range(RangeQuery(range: .all, limit: 100)))
+    (read.confirmedRevision, read.skipsCount) = (Revision(17), true)
+    return read
   }
 
   private static var forwardedRead: ReadRequest {

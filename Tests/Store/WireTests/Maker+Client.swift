@@ -68,8 +68,10 @@ extension Maker {
     case 3: query = .rows(list { $0.key() }, revision: revision())
     default: query = .sessionOutcome(session: counter(), sequence: counter())
     }
-    return ReadRequest(
+    var read = ReadRequest(
       consistency: flag() ? .linearizable : .stale(maxAge: interval(), notBefore: revision()), query: query)
+    if flag() { (read.confirmedRevision, read.skipsCount) = (revision(), flag()) }
+    return read
   }
 
   mutating func readResult() -> ReadResult {

@@ -18,7 +18,7 @@ struct FailoverRun {
     let description: String
   }
 
-  private let world: World
+  let world: World
 
   init(seed: UInt64) throws {
     let file = try TopologyFile(parsing: LocalFiles.text(of: ProjectFiles.root + "/cluster/five-nodes.topology"))

@@ -70,7 +70,7 @@ package struct VerifyReport: Sendable {
         continue
       }
       let comparison = DigestComparison(
-        keyspace: name, revision: all.revision, sources: sources, keyCount: UInt64(clamping: all.value.count))
+        keyspace: name, revision: all.revision, sources: sources, keyCount: UInt64(clamping: all.value.count ?? 0))
       var meter = ProgressMeter()
       let report = await comparison.run { phase, done in
         meter.record(done, at: Clock.now())

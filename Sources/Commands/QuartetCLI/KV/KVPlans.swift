@@ -14,7 +14,7 @@ struct KVPlans {
     let reply: Reply<RangeResult> = try await invocation.withKeyspace {
       try await $0.page(RangeQuery(range: range, keysOnly: true))
     }
-    let count: Int = reply.value.count
+    let count: Int = reply.value.count ?? 0
     guard count <= Limits.rangeDeleteKeysMax else {
       throw CommandFailure(
         .notApplied, QuartetError.Code.tooLarge.name,

@@ -116,9 +116,9 @@ struct KVReads {
       if query.countOnly {
         let answer = try await range(query, freshness, of: store)
         if invocation.isJSON {
-          printRange(answer, count: answer.value.count, rows: [], more: false)
+          printRange(answer, count: answer.value.count ?? 0, rows: [], more: false)
         } else {
-          console.line("\(answer.value.count)")
+          console.line("\(answer.value.count ?? 0)")
         }
       } else {
         try await printPages(query, limit, freshness, output, of: store)
@@ -152,7 +152,7 @@ struct KVReads {
     var query = query
     var rows: [JSONValue] = []
     var left = limit
-    // A later page counts from where it begins.
+    // Only the first page has the count.
     var count: Int?
     let openStart = query.range.end == nil ? query.range.start.bytes : []
     var isBeyondPrefix = false
@@ -169,7 +169,7 @@ struct KVReads {
         if invocation.isJSON { rows.append(output.json(row)) } else { console.line(output.line(row)) }
       }
       left -= answer.value.items.count
-      guard answer.value.more, left > 0, let last = answer.value.items.last else {
+      guard left > 0, let rest = query.rest(after: answer.value) else {
         if invocation.isJSON {
           printRange(answer, count: count ?? 0, rows: rows, more: answer.value.more)
         } else if let age = answer.ageText {
@@ -184,7 +184,7 @@ struct KVReads {
         }
         return
       }
-      if query.reverse { query.range.end = last.key } else { query.range.start = last.key.successor }
+      query = rest
     }
   }
 

@@ -36,11 +36,13 @@ extension JSONValue {
   }
 
   private func collectBinaries(into found: inout Set<ResourceID>) {
-    for element in array ?? [] { element.collectBinaries(into: &found) }
-    guard let members else { return }
+    guard case .object(let members) = self else {
+      if case .array(let elements) = self { for element in elements { element.collectBinaries(into: &found) } }
+      return
+    }
     for member in members { member.value.collectBinaries(into: &found) }
     // Every write comes here for each reference and extension, and `firstRange` is not specialised.
-    guard let text = (self["url"] ?? self["reference"])?.string,
+    guard let text = (self["url"] ?? self["reference"])?.string, text.utf8.contains(UInt8(ascii: "B")),
       let start = text.utf8.indices.first(where: {
         text.utf8[$0] == UInt8(ascii: "B") && text.utf8[$0...].starts(with: "Binary/".utf8)
       }),

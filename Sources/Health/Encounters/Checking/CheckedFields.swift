@@ -71,16 +71,17 @@ struct CheckedFields {
     digest = Digest(of: bytes)
     status = json["status"]?.string
     isFoundByEncounter = IndexEntries.isFoundByEncounter(json, isImported: false)
-    if json.encounterReferred == nil, let reference = PatientReference(in: json), reference.record == nil,
+    let (call, patient) = (json.encounterReferred, PatientReference(in: json))
+    if call == nil, let reference = patient, reference.record == nil,
       reference.identity != nil || reference.json["reference"] == nil
     {
       described = reference
     }
-    if let encounter = json.encounterReferred, let named = PatientReference(in: json) {
-      partOfCall = (encounter, named.json)
+    if let call, let patient {
+      partOfCall = (call, patient.json)
       isOpenOrder = json.isOpenOrder
     }
-    if json.isMarkedWithItsEncounter, !json.isEnteredInError { unmarkedPartOf = json.encounterReferred }
+    if json.isMarkedWithItsEncounter, !json.isEnteredInError { unmarkedPartOf = call }
     switch type {
     case R4.Slot.type:
       guard let slot = R4.Slot(json: json), slot.isOffered, let schedule = slot.schedule,

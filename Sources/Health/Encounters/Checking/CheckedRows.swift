@@ -1,5 +1,4 @@
 import QuartetBase
-import QuartetFHIR
 import QuartetJSON
 import QuartetModel
 
@@ -9,17 +8,6 @@ import QuartetModel
 /// discarded, and the rule runs again once the row has been fetched. Rows are cached in parsed form, and those not used
 /// recently are evicted when the cache is full.
 struct CheckedRows {
-  /// The parsed current version of a resource.
-  struct ParsedResource {
-    var facts: CheckedFields
-    var entries: [IndexEntry]
-    /// The resources that this one refers to.
-    var references: [LocalReference]
-    /// The reason why the resource is missing from the list or queue where it belongs, if it is.
-    var gap: ListingGap?
-    var isValid: Bool
-  }
-
   /// A parsed head row, which holds the metadata of one version of a resource.
   struct ParsedHeadRow {
     /// Nil if the row cannot be parsed.
@@ -59,7 +47,7 @@ struct CheckedRows {
     var changed = Revision.zero
   }
 
-  private enum CachedRow {
+  private indirect enum CachedRow {
     case absent
     /// The row exists, but its value was not read.
     case there
@@ -88,6 +76,8 @@ struct CheckedRows {
   private var recent: [RowAddress: CachedRow] = [:]
   private var earlier: [RowAddress: CachedRow] = [:]
   private var weight = 0
+  /// The one resource that still has its JSON, which takes several times the memory of its bytes.
+  private var lastParsed: ParsedResource?
   private(set) var lacking: Set<RowAddress> = []
   /// The key prefixes that rules have asked to list, and that are yet to be fetched.
   private(set) var lackingRanges: Set<RowAddress> = []
@@ -128,19 +118,13 @@ struct CheckedRows {
     switch find(address) {
     case .body(let body)?: return body
     case .row(let row)?:
-      let body = Self.body(name, row.value?.bytes ?? [], indexes[Int(nation.rawValue) - 1])
+      let body = ParsedResource(name, row.value?.bytes ?? [], indexes[Int(nation.rawValue) - 1])
+      lastParsed?.dropJSON()
+      lastParsed = body
       keep(.body(body), at: address)
       return body
     default: return nil
     }
-  }
-
-  private static func body(_ name: ResourceName, _ bytes: [UInt8], _ index: IndexEntries) -> ParsedResource? {
-    guard let json = try? JSONValue(parsing: bytes), json.resourceType == name.type, json["id"]?.string == name.id.text
-    else { return nil }
-    return ParsedResource(
-      facts: CheckedFields(name.type, bytes, json), entries: index.of(name.type, name.id, json),
-      references: json.localReferences, gap: ListingGap(ofStored: json), isValid: json.validationReport.isValid)
   }
 
   /// Returns the checked fields of an earlier version. Nil if it is missing or is not JSON.
@@ -230,19 +214,16 @@ struct CheckedRows {
   // MARK: Cache management
 
   private mutating func find(_ address: RowAddress, needsValue: Bool = true) -> CachedRow? {
-    if case .unopened? = recent[address] ?? earlier[address] { hasMetUnopened = true }
-    if let seen = recent[address] {
-      if case .there = seen, needsValue { return lack(address) }
-      return seen
+    let young = recent[address]
+    guard let seen = young ?? earlier[address] else {
+      guard let all else { return lack(address) }
+      learn(address, all[address])
+      return recent[address]
     }
-    if let seen = earlier[address] {
-      if case .there = seen, needsValue { return lack(address) }
-      keep(seen, at: address)
-      return seen
-    }
-    guard let all else { return lack(address) }
-    learn(address, all[address])
-    return recent[address]
+    if case .unopened = seen { hasMetUnopened = true }
+    if case .there = seen, needsValue { return lack(address) }
+    if young == nil { keep(seen, at: address) }
+    return seen
   }
 
   private mutating func lack(_ address: RowAddress) -> CachedRow? {
@@ -283,7 +264,7 @@ struct CheckedRows {
   mutating func forget() {
     guard all == nil, weight > keptMax else { return }
     earlier = recent
-    recent = [:]
+    recent = Dictionary(minimumCapacity: earlier.count)
     weight = 0
   }
 }

@@ -72,10 +72,10 @@ struct CheckRun {
     // For people, who can do without.
     let total = await store.unlessFailed { try await store.store(of: nation).range(
       RangeQuery(range: .all, countOnly: true), options: ReadOptions(timeout: pages.reader.timeout)
-    ).value.count }
-    var walk = RangeWalk(KeyRange(start: reached.after?.successor ?? KeyRange.all.start, end: nil))
-    while true {
-      let page = try await pages.next(walk.range, of: nation)
+    ).value.count ?? 0 }
+    var rest: KeyRange? = KeyRange(start: reached.after?.successor ?? KeyRange.all.start, end: nil)
+    while let range = rest {
+      let page = try await pages.next(range, of: nation)
       take(page, of: nation)
       // A key of somebody else's may tell something about a patient: no check goes on from there. A mark holds its key as text.
       if let last = page.reply.value.items.last?.key, RowCheck.isOfOperations(last),
@@ -85,7 +85,7 @@ struct CheckRun {
         mark = reached
       }
       onStep(CheckStep(nation: nation, rows: reached.rows, total: total.map { max($0, reached.rows) }, mark: mark))
-      if !walk.advance(past: page.reply.value) { return }
+      rest = page.rest
     }
   }
 

@@ -42,11 +42,11 @@ struct IndexRebuilder {
 
   mutating func run(_ nation: Nation) async throws(EncounterError) {
     for prefix in ["r/", "rc/", "rq/", "ix/", "ob/", "q/", "u/", "un/slot/", "un/pid/pd/", Keys.filings] {
-      var walk = RangeWalk(KeyRange(prefix: Key(prefix)))
-      while true {
-        let page = try await pages.next(walk.range, of: nation)
+      var rest: KeyRange? = KeyRange(prefix: Key(prefix))
+      while let range = rest {
+        let page = try await pages.next(range, of: nation)
         try await mend(page.found, of: nation)
-        if !walk.advance(past: page.reply.value) { break }
+        rest = page.rest
       }
     }
     try await remember(of: nation)

@@ -29,12 +29,12 @@ extension RowCheck {
     }
     checkOwner(name, body.facts)
     checkLink(name, body.facts)
-    if !body.isValid {
+    if !body.content.isValid {
       let text: String =
         "an earlier release stored this resource, and it is not valid FHIR R4: its next change or an export repairs it"
       report(5, text, name, isNote: true)
     }
-    if let gap = body.gap { report(gap.isUrgent ? 4 : 15, gap.reason, name, isNote: !gap.isUrgent) }
+    if let gap = body.content.gap { report(gap.isUrgent ? 4 : 15, gap.reason, name, isNote: !gap.isUrgent) }
     switch name.type {
     case R4.Task.type:
       checkWorkElsewhere(name, body.facts)
@@ -94,8 +94,8 @@ extension RowCheck {
 
   // MARK: References (invariant 11)
 
-  private mutating func checkReferences(_ name: ResourceName, _ body: CheckedRows.ParsedResource, isImported: Bool) {
-    for reference in body.references where reference.mustExist || isImported {
+  private mutating func checkReferences(_ name: ResourceName, _ body: ParsedResource, isImported: Bool) {
+    for reference in body.content.references where reference.mustExist || isImported {
       let homes = reference.id.home.map { [$0] } ?? ([nation] + Nation.allCases.filter { $0 != nation })
       let head = Keys.head(reference.type, reference.id)
       // Stop at the first cache miss, so that another nation is read only once the target is known to be absent from

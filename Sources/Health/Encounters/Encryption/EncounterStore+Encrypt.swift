@@ -32,16 +32,16 @@ extension StoreContext {
     var done: [EncryptionProgress] = []
     for nation in Nation.allCases {
       var progress = EncryptionProgress(nation: nation)
-      var walk = RangeWalk(.all)
-      while true {
-        let (keyspace, query) = (rawStore(of: nation), RangeQuery(range: walk.range, limit: 1_000))
+      var next: RangeQuery? = RangeQuery(range: .all, limit: 1_000)
+      while let query = next {
+        let keyspace = rawStore(of: nation)
         let page = try await reading { () async throws(QuartetError) in
           try await keyspace.range(query, options: clock.reading)
         }
         try await rewrite(page.value.items, from: page.node, to: form, &progress)
         progress.rowsSeen += page.value.items.count
         onProgress(progress)
-        if !walk.advance(past: page.value) { break }
+        next = query.rest(after: page.value)
       }
       done.append(progress)
     }

@@ -207,12 +207,12 @@ extension DecisionView {
     var added: [(entry: IndexEntry, owner: String)] = []
     let index = IndexEntries(home: home, secrets: secrets)
     for var staged in staged.sorted(by: { ($0.type, $0.id) < ($1.type, $1.id) }) {
-      if var task = R4.Task(json: staged.body), !task.writeOut() { staged.body = task.json }
-      try requireShortReason(in: staged)
-      finishContent(of: &staged)
-      versions.append(try writeVersion(staged))
+      let finished = try finish(staged, index)
+      staged.body = finished.content.json
+      warn(of: finished.content, in: staged)
+      versions.append(try writeVersion(staged, finished.bytes))
       var before = staged.before.map { index.of(staged.type, staged.id, $0.body) } ?? []
-      var after = index.of(staged.type, staged.id, staged.body)
+      var after = finished.entries
       if IndexEntries.isFoundByEncounter(staged.body, isImported: staged.isImported) {
         before.removeAll(where: \.key.isPatientFiling)
         after.removeAll(where: \.key.isPatientFiling)
@@ -232,6 +232,20 @@ extension DecisionView {
     return versions
   }
 
+  private mutating func finish(_ staged: Staged, _ index: IndexEntries) throws(DecisionStop) -> FinishedResource {
+    var written = staged
+    if var task = R4.Task(json: staged.body), !task.writeOut() { written.body = task.json }
+    try requireShortReason(in: written)
+    let name = ResourceName(type: staged.type, id: staged.id)
+    if let known = finished[name], known.given == written.body { return known }
+    let content = StoredContent(written.body)
+    let made = FinishedResource(
+      given: written.body, content: content, bytes: content.json.serialized(),
+      entries: index.of(staged.type, staged.id, content.json))
+    finished[name] = made
+    return made
+  }
+
   /// Writes a patient's rows of numbers again, though the record's change does not touch them: a record stored by an
   /// earlier release may lack some, because that release understood less of a number's system and status.
   private mutating func restate(_ entries: [IndexEntry], _ owner: String) throws(DecisionStop) {
@@ -246,8 +260,7 @@ extension DecisionView {
     }
   }
 
-  private mutating func writeVersion(_ staged: Staged) throws(DecisionStop) -> VersionedID {
-    let bytes = staged.body.serialized()
+  private mutating func writeVersion(_ staged: Staged, _ bytes: [UInt8]) throws(DecisionStop) -> VersionedID {
     guard bytes.count <= Limits.valueBytesMax else {
       throw .refused(
         EncounterError(
@@ -280,6 +293,7 @@ extension DecisionView {
     removed: [(entry: IndexEntry, owner: String)], added: [(entry: IndexEntry, owner: String)]
   ) throws(DecisionStop) {
     try need((removed + added).flatMap { $0.entry.read(by: $0.owner, home: home) })
+    try needRead(added.compactMap { $0.entry.fenceOfClaimElsewhere(home: home) })
     // Many entries can be of one row, such as the items of a prescription, so such a row is parsed and written once.
     var lists: [Key: SharedRow] = [:]
     for (entry, _) in removed + added where lists[entry.key] == nil {
@@ -372,8 +386,12 @@ extension IndexEntry {
     switch place {
     case .own: []
     case .shared, .exclusive: [key]
-    case .claim(let nation, _, let owner): nation == home ? [key] : [Keys.fence(key, owner)]
+    case .claim: [fenceOfClaimElsewhere(home: home) ?? key]
     }
+  }
+
+  func fenceOfClaimElsewhere(home: Nation) -> Key? {
+    if case .claim(let nation, _, let owner) = place, nation != home { Keys.fence(key, owner) } else { nil }
   }
 }
 

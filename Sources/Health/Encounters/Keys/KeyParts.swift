@@ -17,8 +17,15 @@ extension Key {
   /// The key's slash-separated components. It splits bytes, because a String would merge a slash with a following
   /// combining accent.
   package var parts: [String] {
-    bytes.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false).map {
-      String(decoding: $0, as: UTF8.self)
+    bytes.withUnsafeBufferPointer { bytes in
+      var parts: [String] = []
+      parts.reserveCapacity(6)
+      var start = 0
+      for end in 0...bytes.count where end == bytes.count || bytes[end] == UInt8(ascii: "/") {
+        parts.append(bytes.text(in: start..<end))
+        start = end + 1
+      }
+      return parts
     }
   }
 
@@ -35,6 +42,10 @@ extension Key {
     }
     return ResourceName(type: type, id: id)
   }
+}
+
+extension UnsafeBufferPointer<UInt8> {
+  func text(in range: Range<Int>) -> String { String(decoding: Self(rebasing: self[range]), as: UTF8.self) }
 }
 
 extension Instant {

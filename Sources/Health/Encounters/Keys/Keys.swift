@@ -224,7 +224,7 @@ package enum Keys {
 
 extension Key {
   /// Whether it is of a row by the plain spelling. Older programs neither write nor delete these.
-  var isOfPlainSpelling: Bool { bytes.starts(with: Array("un/pid/pd/".utf8)) }
+  var isOfPlainSpelling: Bool { bytes.starts(with: "un/pid/pd/".utf8) }
   var isOfHistory: Bool { bytes.starts(with: "h/".utf8) || bytes.starts(with: "hv/".utf8) }
 
   /// Whether it is a task's place in a queue. Each version of the task writes it, so that feeds report the change.

@@ -65,15 +65,16 @@ enum BirthDateText {
   /// Splits the text into runs of ASCII digits and runs of ASCII letters, and drops all other characters.
   private static func parts(of text: String) -> [String] {
     var parts: [String] = []
-    var last: Character?
+    var wasDigit: Bool?
     for character in text {
-      defer { last = character }
-      guard character.isASCII, character.isLetter || character.isNumber else { continue }
-      if let last, last.isASCII, last.isLetter == character.isLetter, last.isNumber == character.isNumber {
-        parts[parts.count - 1].append(character)
-      } else {
-        parts.append(String(character))
+      guard let byte = character.asciiValue, NameNormaliser.isASCIIDigit(byte) || NameNormaliser.isASCIILetter(byte)
+      else {
+        wasDigit = nil
+        continue
       }
+      if wasDigit != NameNormaliser.isASCIIDigit(byte) { parts.append("") }
+      parts[parts.count - 1].append(character)
+      wasDigit = NameNormaliser.isASCIIDigit(byte)
     }
     return parts
   }

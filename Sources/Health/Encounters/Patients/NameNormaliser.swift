@@ -2,7 +2,14 @@
 enum NameNormaliser {
   /// Lowercases the text and keeps only letters and digits. Accents stay as typed. Every release builds index rows from
   /// this form, so it must not change.
-  static func indexed(_ text: String) -> String { text.lowercased().filter { $0.isLetter || $0.isNumber } }
+  static func indexed(_ text: String) -> String {
+    // Unicode's tables of properties take most of the time, and ASCII needs none.
+    guard text.utf8Span.isKnownASCII else { return text.lowercased().filter { $0.isLetter || $0.isNumber } }
+    return String(decoding: text.lowercased().utf8.filter { isASCIIDigit($0) || isASCIILetter($0) }, as: UTF8.self)
+  }
+
+  static func isASCIIDigit(_ byte: UInt8) -> Bool { (0x30...0x39).contains(byte) }
+  static func isASCIILetter(_ byte: UInt8) -> Bool { (0x61...0x7A).contains(byte | 0x20) }
 
   /// Like ``indexed(_:)``, but also removes accents, and apostrophes that Unicode classes as letters. The two agree on
   /// ASCII text. Index rows are built from this form too, so it must not change.

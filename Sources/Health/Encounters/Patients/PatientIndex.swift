@@ -14,7 +14,8 @@ extension IndexEntries {
       let place = IndexEntry.Place.claim(number.scheme.registry, rule: 10, owner: "\(R4.Patient.type)/\(id)")
       entries.append(IndexEntry(key: key, place: place))
     }
-    let marks = CallerMarks(number: nil, patient.spelledAsIndexed, secrets)
+    let spelled = patient.spelledAsIndexed
+    let marks = CallerMarks(number: nil, spelled, secrets)
     for block in marks.blocks {
       entries.append(IndexEntry(key: Keys.patient(alike: block, id), place: .own(marks.fieldsJSON)))
     }
@@ -23,7 +24,7 @@ extension IndexEntries {
     var blocks = marks.plainBlocks
     // The standard rows index the date of birth only together with the gender. If the gender is neither female nor
     // male, also index the date of birth with the family name.
-    let (details, pair) = (patient.spelledAsIndexed.fields, DemographicPair.birthDateAndFamily)
+    let (details, pair) = (spelled.fields, DemographicPair.birthDateAndFamily)
     if !["female", "male"].contains(patient.demographics.gender), let born = details[pair.one],
       let family = details[pair.other], case let block = pair.code(born.plain, family.plain, secrets),
       !blocks.contains(block)

@@ -40,8 +40,9 @@ struct SpelledDemographics {
     /// Removes empty and duplicate texts. Compares bytes, because Swift treats different Unicode forms as equal
     /// strings.
     private static func unique(_ texts: [String]) -> [String] {
-      var seen: Set<[UInt8]> = []
-      return texts.filter { !$0.isEmpty && seen.insert(Array($0.utf8)).inserted }
+      texts.reduce(into: []) { kept, text in
+        if !text.isEmpty, !kept.contains(where: { $0.utf8.elementsEqual(text.utf8) }) { kept.append(text) }
+      }
     }
 
     var plainTexts: ArraySlice<String> { texts.prefix(plainCount) }
@@ -92,8 +93,10 @@ struct SpelledDemographics {
   }
 
   private static func words(_ name: String) -> [String] {
-    name.split { $0.isWhitespace || $0.unicodeScalars.first?.properties.generalCategory == .dashPunctuation }
-      .map { String($0) }
+    name.split { character in
+      character.asciiValue.map(NameNormaliser.isASCIILetter) != true
+        && (character.isWhitespace || character.unicodeScalars.first?.properties.generalCategory == .dashPunctuation)
+    }.map { String($0) }
   }
 
   private static let titles: Set<String> = [

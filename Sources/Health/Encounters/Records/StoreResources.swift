@@ -80,7 +80,9 @@ public struct StoreResources: EncounterOperation, Decodable {
     let isOfStored =
       additions != nil || dispensed != nil
       || links.contains { link in !items.contains { $0.type == link.id.type && $0.id == link.record } }
-    if view.isFirstTry, !replaces, !isOfStored {
+    // A recent call is counted in rows that depend on its patient's record.
+    let hasRecentCall = resources.contains { Self.recentCall($0, at: view.at) != nil }
+    if view.isFirstTry, !replaces, !isOfStored, !hasRecentCall {
       view.expectNothing()
     } else {
       try view.need(
@@ -179,13 +181,9 @@ public struct StoreResources: EncounterOperation, Decodable {
     try view.need(known.map { Keys.caller($0) })
     for id in known { _ = try view.forgetCall(id) }
 
-    let windowStart = view.at.adding(seconds: -RepeatCaller.windowSeconds)
     var calls: [(encounter: ResourceID, patient: ResourceID, start: Instant)] = []
     for staged in encounters where !staged.isHidden {
-      guard let encounter = R4.Encounter(json: staged.body), let patient = encounter.patient,
-        let start = encounter.start, start > windowStart, start <= view.at
-      else { continue }
-      calls.append((staged.id, patient, start))
+      if let (patient, start) = Self.recentCall(staged.body, at: view.at) { calls.append((staged.id, patient, start)) }
     }
     let others = calls.map(\.patient).filter { id in
       !view.staged.contains { $0.type == R4.Patient.type && $0.id == id }
@@ -193,21 +191,31 @@ public struct StoreResources: EncounterOperation, Decodable {
     try view.needEvidence(
       others.map { RowAddress($0.home ?? view.home, Keys.body(R4.Patient.type, $0)) }, mustAnswer: false)
     var marks: [CallerMarks] = []
-    for call in calls { marks.append(view.marks(of: try caller(&view, call.patient), call.patient)) }
+    for call in calls { marks.append(try self.marks(&view, of: call.patient)) }
     try view.need(marks.flatMap(\.ownRows))
     for (call, marks) in zip(calls, marks) { try view.countCall(marks, by: call.encounter, since: call.start) }
   }
 
-  /// Returns the patient's record from this transaction or from the cluster, or an unknown patient if there is none.
-  private func caller(_ view: inout DecisionView, _ id: ResourceID) throws(DecisionStop) -> R4.Patient {
-    var json = view.staged.first { $0.type == R4.Patient.type && $0.id == id }?.body
-    if json == nil,
-      case .row(let bytes?) = try view.elsewhere(
-        id.home ?? view.home, Keys.body(R4.Patient.type, id), mustAnswer: false)
-    {
-      json = try? JSONValue(parsing: bytes)
+  /// Returns the patient and start of an encounter that the repeat caller check counts.
+  private static func recentCall(_ json: JSONValue, at time: Instant) -> (patient: ResourceID, start: Instant)? {
+    guard let encounter = R4.Encounter(json: json), let patient = encounter.patient, let start = encounter.start,
+      start > time.adding(seconds: -RepeatCaller.windowSeconds), start <= time
+    else { return nil }
+    return (patient, start)
+  }
+
+  /// Uses the patient's record from this transaction or from the cluster, or an unknown patient if there is none.
+  private func marks(_ view: inout DecisionView, of id: ResourceID) throws(DecisionStop) -> CallerMarks {
+    func marks(_ json: JSONValue?) -> CallerMarks {
+      view.marks(of: json.flatMap { R4.Patient(json: $0) } ?? R4.Patient(unknown: nil), id)
     }
-    return json.flatMap { R4.Patient(json: $0) } ?? R4.Patient(unknown: nil)
+    if let staged = view.staged.first(where: { $0.type == R4.Patient.type && $0.id == id }) { return marks(staged.body) }
+    let address = RowAddress(id.home ?? view.home, Keys.body(R4.Patient.type, id))
+    guard case .row(let row?) = try view.elsewhere(address.nation, address.key, mustAnswer: false) else { return marks(nil) }
+    if let known = view.callers[address], known.row == row { return known.marks }
+    let found = marks(try? JSONValue(parsing: row))
+    view.callers[address] = (row, found)
+    return found
   }
 
   /// Prefetches, in one batch, the request records of the versions that this import would replace.

@@ -5,7 +5,7 @@ package import QuartetJSON
 ///
 /// This is the last step before every commit, so its rules hold for every interface. It never refuses anything, and it
 /// runs after the request's digest is taken, so a retry is recognised by what the caller sent.
-package struct StoredContent {
+package struct StoredContent: Sendable {
   /// Valid FHIR R4, unless R4 does not have its type.
   package private(set) var json: JSONValue
   /// They name no resource yet.
@@ -71,10 +71,7 @@ package struct StoredContent {
 }
 
 extension DecisionView {
-  /// Makes a staged resource valid, and warns of its content.
-  mutating func finishContent(of staged: inout Staged) {
-    let content: StoredContent = StoredContent(staged.body)
-    staged.body = content.json
+  mutating func warn(of content: StoredContent, in staged: Staged) {
     guard !content.warnings.isEmpty else { return }
     // Only a resource's sender can fix it, so an operation does not warn again of faults that it already had.
     var known: [EncounterWarning] = []

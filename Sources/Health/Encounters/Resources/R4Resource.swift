@@ -120,20 +120,24 @@ extension JSONValue {
 }
 
 /// A reference to a resource of this store, `Type/id` or `Type/id/_history/version`.
-struct LocalReference: Hashable {
-  var type: String
-  var id: ResourceID
+package struct LocalReference: Hashable {
+  package var type: String
+  package var id: ResourceID
 
   /// Nil for what points elsewhere: an absolute URL, a contained resource, `urn:uuid:`.
-  init?(_ text: String) {
-    let slash: UInt8 = UInt8(ascii: "/")
-    let first: Substring.UTF8View = text.utf8.prefix { $0 != slash }
-    let second: Substring.UTF8View = text.utf8[first.endIndex...].dropFirst().prefix { $0 != slash }
-    let rest: Substring.UTF8View = text.utf8[second.endIndex...]
-    guard rest.isEmpty || (rest.starts(with: "/_history/".utf8) && rest.count { $0 == slash } == 2),
-      let initial = first.first, (0x41...0x5A).contains(initial), let type = keyPart(String(Substring(first))),
-      let id = ResourceID(String(Substring(second)))
-    else { return nil }
+  package init?(_ text: String) {
+    var text = text
+    let parts = text.withUTF8 { bytes -> (type: String, id: String)? in
+      let slash: UInt8 = UInt8(ascii: "/")
+      guard let initial = bytes.first, (0x41...0x5A).contains(initial), let typeEnd = bytes.firstIndex(of: slash) else {
+        return nil
+      }
+      let idEnd: Int = bytes[(typeEnd + 1)...].firstIndex(of: slash) ?? bytes.count
+      let rest = bytes[idEnd...]
+      guard rest.isEmpty || (rest.starts(with: "/_history/".utf8) && rest.count { $0 == slash } == 2) else { return nil }
+      return (bytes.text(in: 0..<typeEnd), bytes.text(in: typeEnd + 1..<idEnd))
+    }
+    guard let parts, let type = keyPart(parts.type), let id = ResourceID(parts.id) else { return nil }
     self.type = type
     self.id = id
   }

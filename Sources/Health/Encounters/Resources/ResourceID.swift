@@ -17,7 +17,9 @@ public struct ResourceID: Hashable, Comparable, Sendable, CustomStringConvertibl
   ///
   /// - Parameter home: overrules nothing: an id made here always tells its own home.
   public init?(_ text: String, at home: Nation? = nil) {
-    guard (1...64).contains(text.utf8.count), text.utf8.allSatisfy(Self.allows) else { return nil }
+    let bytes = text.utf8Span.span
+    guard (1...64).contains(bytes.count) else { return nil }
+    for place in bytes.indices where !Self.allows(bytes[place]) { return nil }
     self.text = text
     self.home = Self.home(told: text) ?? home
   }
@@ -50,11 +52,11 @@ public struct ResourceID: Hashable, Comparable, Sendable, CustomStringConvertibl
   }
 
   private static func home(told text: String) -> Nation? {
-    let bytes = text.utf8
-    guard bytes.count == 28, bytes.dropFirst().first == UInt8(ascii: "-"),
-      bytes.dropFirst(2).allSatisfy({ (0x61...0x7A).contains($0) || (0x32...0x37).contains($0) })
-    else { return nil }
-    return Nation.allCases.first { $0.letter.utf8.first == bytes.first }
+    let bytes = text.utf8Span.span
+    guard bytes.count == 28, bytes[1] == UInt8(ascii: "-") else { return nil }
+    for place in 2..<28 where !(0x61...0x7A).contains(bytes[place]) && !(0x32...0x37).contains(bytes[place]) { return nil }
+    let letter = bytes[0]
+    return Nation.allCases.first { $0.letter.utf8.first == letter }
   }
 
   /// Whether it was made here, so that it tells its home.

@@ -33,7 +33,7 @@ enum EtcdAnswer {
 
   static func range(_ result: RangeResult, _ header: JSONValue) throws(GatewayError) -> JSONValue {
     .object(present: [
-      "header": header, "kvs": try items(result.items), "more": flag(result.more), "count": number(result.count),
+      "header": header, "kvs": try items(result.items), "more": flag(result.more), "count": number(result.count ?? 0),
     ])
   }
 

@@ -60,10 +60,10 @@ struct MessageReader {
 
   /// The field's value, for the caller to read.
   mutating func take(_ field: String) throws(GatewayError) -> JSONValue? {
-    let camel = Self.lowerCamel(field)
     var found: JSONValue?
-    for (place, member) in members.enumerated() where member.name == field || member.name == camel {
-      guard !taken[place] else { continue }
+    for place in members.indices where !taken[place] {
+      let member = members[place]
+      guard member.name == field || Self.isLowerCamel(member.name, of: field) else { continue }
       taken[place] = true
       if member.value.isNull { continue }
       guard found == nil else { throw .invalid("field '\(name(of: field))' is given twice") }
@@ -157,18 +157,14 @@ struct MessageReader {
     }
   }
 
-  private static func lowerCamel(_ field: String) -> String {
-    var result = ""
+  private static func isLowerCamel(_ name: String, of field: String) -> Bool {
+    var letters = name.utf8.makeIterator()
     var raises = false
-    for character in field {
-      if character == "_" {
-        raises = true
-      } else {
-        result += raises ? character.uppercased() : String(character)
-        raises = false
-      }
+    for byte in field.utf8 {
+      defer { raises = byte == UInt8(ascii: "_") }
+      guard byte == UInt8(ascii: "_") || letters.next() == (raises ? byte & ~0x20 : byte) else { return false }
     }
-    return result
+    return letters.next() == nil
   }
 }
 

@@ -10,9 +10,11 @@ struct RangeText {
   var count: Int { bytes.count }
 
   mutating func append(_ items: [KeyValue]) throws(GatewayError) {
+    // Base64 adds a third to a row's bytes, and the names of its fields about 100.
+    if bytes.isEmpty { bytes.reserveCapacity(items.reduce(512) { $0 + 100 + $1.encodedBytes / 3 * 4 }) }
     for item in items {
       if !bytes.isEmpty { bytes.append(UInt8(ascii: ",")) }
-      bytes += try EtcdAnswer.item(item).serialized()
+      try EtcdAnswer.item(item).serialize(into: &bytes)
     }
   }
 

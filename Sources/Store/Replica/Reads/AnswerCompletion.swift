@@ -20,7 +20,8 @@ public struct AnswerCompletion: Hashable, Sendable {
   /// The current step's reads that have not begun, the next one last.
   private var parts: [RangeQuery] = []
   private var reading: RangeRead?
-  private var gathered: RangeResult = RangeResult(items: [], more: false, count: 0)
+  private var gatheredItems: [KeyValue] = []
+  private var gatheredCount: Int = 0
 
   /// Returns nil if the branch that ran reads no range of several keys. Replicas never leave such an answer open.
   package init?(of transaction: Transaction, succeeded: Bool, at revision: Revision) {
@@ -72,7 +73,7 @@ public struct AnswerCompletion: Hashable, Sendable {
   }
 
   private mutating func beginStep() {
-    gathered = RangeResult(items: [], more: false, count: 0)
+    (gatheredItems, gatheredCount) = ([], 0)
     guard responses.count < operations.count, let query = operations[responses.count].query else { return }
     guard query.revision == .zero else { return parts = [query] }
     var changes = Overlay<Void>()
@@ -99,7 +100,7 @@ public struct AnswerCompletion: Hashable, Sendable {
 
   private mutating func nextRead() -> RangeRead? {
     guard var part = parts.popLast() else { return nil }
-    part.limit = part.rowsWanted(of: .max) - gathered.items.count
+    part.limit = part.rowsWanted(of: .max) - gatheredItems.count
     if part.limit == 0 { part.countOnly = true }
     var read = RangeRead(part)
     read.readsCompacted = true
@@ -108,8 +109,8 @@ public struct AnswerCompletion: Hashable, Sendable {
 
   /// Returns false if the answer has become too large.
   private mutating func gather(_ read: RangeRead) -> Bool {
-    gathered.items += read.items
-    gathered.count += read.count
+    gatheredItems += read.items
+    gatheredCount += read.count
     resultBytes += read.items.reduce(0) { $0 + $1.encodedBytes }
     let isWhole: Bool = read.query.countOnly || read.items.count == read.query.rowsWanted(of: read.count)
     return isWhole && resultBytes <= Limits.rangeBytesMax
@@ -117,11 +118,11 @@ public struct AnswerCompletion: Hashable, Sendable {
 
   private mutating func endStep() {
     switch operations[responses.count] {
-    case .put: responses.append(.put(previous: gathered.items.first))
-    case .delete: responses.append(.delete(count: gathered.count, previous: gathered.items))
+    case .put: responses.append(.put(previous: gatheredItems.first))
+    case .delete: responses.append(.delete(count: gatheredCount, previous: gatheredItems))
     case .range(let query):
-      gathered.more = !query.countOnly && gathered.count > gathered.items.count
-      responses.append(.range(gathered))
+      let more: Bool = !query.countOnly && gatheredCount > gatheredItems.count
+      responses.append(.range(RangeResult(items: gatheredItems, more: more, count: gatheredCount)))
     }
     beginStep()
   }

@@ -13,7 +13,7 @@ package struct AnswerPage: Hashable, Sendable {
 
   /// Counts an existing row, and includes it in the result if it and all earlier rows fit.
   package mutating func add<Failure: Error>(_ item: () throws(Failure) -> KeyValue) throws(Failure) {
-    result.count += 1
+    result.count? += 1
     guard !result.more else { return }
     let item = try item()
     if takes(item, bytesMax: Limits.readBytesMax) { result.items.append(item) } else { result.more = true }

@@ -38,6 +38,9 @@ public struct RangeRead: Hashable, Sendable {
     RangeResult(items: items, more: !query.countOnly && count > items.count, count: count)
   }
 
+  /// Whether it is known that more keys follow, and the caller does not want their number.
+  package var hasSeenEnough: Bool { query.skipsCount && !query.countOnly && count > items.count }
+
   /// Counts a row, and adds it to the answer if it fits.
   package mutating func take(_ item: KeyValue) {
     count += 1
@@ -50,8 +53,8 @@ public struct RangeRead: Hashable, Sendable {
   mutating func complete(with result: RangeResult, at revision: Revision) {
     self.revision = revision
     items = result.items
-    count = result.count
-    keysVisited = result.count
+    count = result.count ?? result.items.count
+    keysVisited = count
     rest = nil
   }
 }

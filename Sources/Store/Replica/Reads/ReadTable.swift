@@ -40,6 +40,8 @@ struct ReadTable {
     case leader
     /// A leader confirmed the state earlier, and this node's running clock has measured the time since.
     case runningClock
+    /// The same, but the state has reached a revision whose age the client knows.
+    case client
     /// No leader has confirmed the state since the start. It holds everything that was committed before this date.
     case date(WallTime)
   }

@@ -38,7 +38,7 @@ extension Replicas {
   func staleness(of read: ReadTable.Pending, at now: Moment) -> Staleness {
     let age = now - read.basis
     switch read.witness {
-    case .leader: return Staleness(age: age)
+    case .leader, .client: return Staleness(age: age)
     case .runningClock: return Staleness(age: age, isLeast: !configuration.timing.trustsClock)
     case .date(let date): return Staleness(byDate: max(age, time(since: date)))
     }

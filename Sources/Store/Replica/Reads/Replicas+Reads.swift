@@ -21,10 +21,10 @@ extension Replicas {
     var pending = ReadTable.Pending(client: token, request: request, arrived: now)
     (pending.caller, pending.changes) = (caller, changes)
     if isSettled(slot, pending, at: now) { return run(slot, pending, at: now, into: &effects) }
-    if case .stale(let maxAge, let notBefore) = request.consistency, knowsAges(slot), let basis = basis(slot, at: now),
+    if case .stale(let maxAge, let notBefore) = request.consistency, let (basis, witness) = knownAge(slot, request, at: now),
       now - basis <= maxAge, groups[slot].revision >= notBefore
     {
-      (pending.basis, pending.witness) = (basis, .runningClock)
+      (pending.basis, pending.witness) = (basis, witness)
       run(slot, pending, at: now, into: &effects)
       return
     }
@@ -70,10 +70,18 @@ extension Replicas {
     return nil
   }
 
-  /// Whether what was heard before a read came tells how old the state is. The clock of a machine that was stopped tells less:
-  /// where that may be, the leader is asked, unless there is none.
-  private func knowsAges(_ slot: Int) -> Bool {
-    configuration.timing.trustsClock || groups[slot].raft.leader == nil
+  /// Returns the state's age by what was heard before a stale read came, or nil if the leader must be asked.
+  ///
+  /// The clock of a machine that was paused understates that age. So it counts only if it is trusted, if there is no
+  /// leader to ask, or if the client's clock bounds the age too.
+  private func knownAge(_ slot: Int, _ request: ReadRequest, at now: Moment) -> (Moment, ReadTable.Witness)? {
+    if configuration.timing.trustsClock || groups[slot].raft.leader == nil {
+      return basis(slot, at: now).map { ($0, .runningClock) }
+    }
+    guard request.confirmedRevision > .zero, groups[slot].revision >= max(request.confirmedRevision, request.query.revision)
+    else { return nil }
+    // A busy leader has not applied all that it has committed, but has noted the age of an earlier state.
+    return (basis(slot, at: now) ?? groups[slot].reads.freshness.basis(applied: groups[slot].applied)).map { ($0, .client) }
   }
 
   /// After a start, a leader that is about to be heard gives a better answer than the date of the state.

@@ -223,7 +223,12 @@ final class SQLiteStateReader: StateReader {
       let walk = try rows.index.wholeRows(range, reverse: work.query.reverse)
     {
       work.rest = try takeRows(of: walk, into: &work).map { range.rest(past: $0, reverse: work.query.reverse) }
-      if work.isFull, let rest = work.rest { _ = try countRest(rest, upTo: bound, into: &work) }
+      guard work.isFull, let rest = work.rest else { return work }
+      if work.hasSeenEnough {
+        work.rest = nil
+      } else if try !countRest(rest, upTo: bound, into: &work), work.query.skipsCount {
+        try self.walk(rest, upTo: bound, into: &work)
+      }
       return work
     }
     try walk(range, upTo: bound, into: &work)
@@ -239,7 +244,7 @@ final class SQLiteStateReader: StateReader {
     }
     var rowsLeft = Slice.rowsMax / divisor
     var bytesLeft = Slice.bytesMax / divisor
-    while let (key, id) = try scan.next() {
+    while !work.hasSeenEnough, let (key, id) = try scan.next() {
       guard !work.isFull else {
         work.count += 1
         continue
@@ -274,7 +279,8 @@ final class SQLiteStateReader: StateReader {
   /// Lets SQLite count the live keys, which is far quicker than a walk. For an earlier revision it then corrects that
   /// count by the rows written since. Returns false if a walk is needed, or cheaper.
   private func countRest(_ rest: KeyRange, upTo bound: RowID, into work: inout RangeRead) throws(SQLiteError) -> Bool {
-    guard !work.hints.mustWalk, let counted = try rows.index.countLive(rest, limit: 5 * Slice.entriesMax / divisor)
+    guard !work.hints.mustWalk, work.query.countOnly || !work.query.skipsCount,
+      let counted = try rows.index.countLive(rest, limit: 5 * Slice.entriesMax / divisor)
     else { return false }
     var correction: Int? = 0
     if bound != .last {

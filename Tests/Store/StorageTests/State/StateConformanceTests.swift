@@ -63,6 +63,14 @@ struct StateConformanceTests {
           items: countOnly ? [] : wanted, more: !countOnly && count > wanted.count, count: count))
       if value != answer || at.rawValue != revision { differences.append("answer as of \(revision)") }
 
+      var uncounted = RangeQuery(range: range, revision: asOf ?? .zero, limit: limit, keysOnly: keysOnly, reverse: reverse)
+      uncounted.skipsCount = true
+      guard case .range(let page) = try reader.answer(.range(uncounted)).value else { return ["not a range"] }
+      let mayHaveCounted = !(store is SQLiteStateStore) || page.count == min(count, limit + 1)
+      if page.items != wanted || page.more != (count > limit) || !mayHaveCounted {
+        differences.append("uncounted answer as of \(revision)")
+      }
+
       let keys = [range.start, wanted.last?.key ?? range.start, Key("nobody's"), wanted.first?.key ?? range.start]
       let some = keys.flatMap { work.oracle.rows(KeyRange(only: $0), asOf: asOf, limit: 1, keysOnly: false, reverse: false) }
       let named = try reader.answer(.rows(keys, revision: asOf ?? .zero))

@@ -7,7 +7,7 @@ import QuartetJSON
 ///
 /// Two callers who agree in at least three of the five share one of four blocks: any three of them hold two of given
 /// name, family name and postcode, or both date of birth and gender. So four rows find every candidate.
-package struct CallerMarks: Hashable {
+package struct CallerMarks: Hashable, Sendable {
   /// Of a verified number.
   var number: String?
   /// Whose registry gave the number: of the four nations' schemes somebody may have a number each.
