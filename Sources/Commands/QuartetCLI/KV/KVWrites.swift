@@ -168,7 +168,7 @@ struct KVWrites {
       console.line("deleted \(count)")
       for row in previous { console.line(output.line(row)) }
     case .range(let range):
-      console.line("range \(range.items.count) of \(range.count)")
+      console.line("range \(range.items.count) of \(range.count ?? 0)")
       for row in range.items { console.line(output.line(row)) }
     }
   }

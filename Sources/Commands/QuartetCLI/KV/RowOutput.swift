@@ -67,7 +67,7 @@ struct RowOutput {
     case .range(let range):
       return [
         "range": [
-          "count": .integer(range.count), "more": .bool(range.more), "rows": .array(range.items.map { json($0) }),
+          "count": .integer(range.count ?? 0), "more": .bool(range.more), "rows": .array(range.items.map { json($0) }),
         ]
       ]
     }
