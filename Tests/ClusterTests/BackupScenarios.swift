@@ -222,7 +222,7 @@ extension ClusterScenarios {
           #expect(error?.code == .undone && list.contains("unit,england,\(one.revision),"))
         }
       }
-      #expect(try await england.range(RangeQuery(range: KeyRange(prefix: "u/"))).value == units && units.count > 0)
+      #expect(try await england.range(RangeQuery(range: KeyRange(prefix: "u/"))).value == units && !units.items.isEmpty)
       let error = await #expect(throws: QuartetError.self) {
         try await england.asOf(Revision(point.rawValue + 1)).get("x")
       }

@@ -185,11 +185,12 @@ struct Walk {
         meant |= unknown(member.name, shape)
         continue
       }
+      // The search goes backwards and stops at its first match, so that many repeats take linear time.
       if found & 1 << known.element != 0,
-        let other = members[..<position].compactMap({ shape.known($0.name) }).last(where: { $1.element == known.element }),
-        other.name != name
+        let earlier = members[..<position].last(where: { shape.known($0.name)?.member.element == known.element }),
+        let other = shape.known(earlier.name)?.name, other != name
       {
-        within(name) { $0.say(.secondChoice(other.name)) }
+        within(name) { $0.say(.secondChoice(other)) }
       }
       found |= 1 << known.element
       let isList = shape.elements[known.element].isList

@@ -63,7 +63,11 @@ struct CheckedRows {
     case keys([Key])
 
     var weight: Int {
-      if case .shared(let shared?) = self { 1 + shared.entries.count / 64 } else { 1 }
+      switch self {
+      case .shared(let shared?): 1 + shared.entries.count / 64
+      case .body(let body?): 1 + body.bytes.count / 4_096
+      default: 1
+      }
     }
   }
 

@@ -15,7 +15,7 @@ final class ParsedResource {
   }
 
   private let name: ResourceName
-  private let bytes: [UInt8]
+  let bytes: [UInt8]
   private let index: IndexEntries
   private var keptJSON: JSONValue?
 

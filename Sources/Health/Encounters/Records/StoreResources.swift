@@ -80,9 +80,7 @@ public struct StoreResources: EncounterOperation, Decodable {
     let isOfStored =
       additions != nil || dispensed != nil
       || links.contains { link in !items.contains { $0.type == link.id.type && $0.id == link.record } }
-    // A recent call is counted in rows that depend on its patient's record.
-    let hasRecentCall = resources.contains { Self.recentCall($0, at: view.at) != nil }
-    if view.isFirstTry, !replaces, !isOfStored, !hasRecentCall {
+    if view.isFirstTry, !replaces, !isOfStored {
       view.expectNothing()
     } else {
       try view.need(
@@ -181,9 +179,13 @@ public struct StoreResources: EncounterOperation, Decodable {
     try view.need(known.map { Keys.caller($0) })
     for id in known { _ = try view.forgetCall(id) }
 
+    let windowStart = view.at.adding(seconds: -RepeatCaller.windowSeconds)
     var calls: [(encounter: ResourceID, patient: ResourceID, start: Instant)] = []
     for staged in encounters where !staged.isHidden {
-      if let (patient, start) = Self.recentCall(staged.body, at: view.at) { calls.append((staged.id, patient, start)) }
+      guard let encounter = R4.Encounter(json: staged.body), let patient = encounter.patient,
+        let start = encounter.start, start > windowStart, start <= view.at
+      else { continue }
+      calls.append((staged.id, patient, start))
     }
     let others = calls.map(\.patient).filter { id in
       !view.staged.contains { $0.type == R4.Patient.type && $0.id == id }
@@ -194,14 +196,6 @@ public struct StoreResources: EncounterOperation, Decodable {
     for call in calls { marks.append(try self.marks(&view, of: call.patient)) }
     try view.need(marks.flatMap(\.ownRows))
     for (call, marks) in zip(calls, marks) { try view.countCall(marks, by: call.encounter, since: call.start) }
-  }
-
-  /// Returns the patient and start of an encounter that the repeat caller check counts.
-  private static func recentCall(_ json: JSONValue, at time: Instant) -> (patient: ResourceID, start: Instant)? {
-    guard let encounter = R4.Encounter(json: json), let patient = encounter.patient, let start = encounter.start,
-      start > time.adding(seconds: -RepeatCaller.windowSeconds), start <= time
-    else { return nil }
-    return (patient, start)
   }
 
   /// Uses the patient's record from this transaction or from the cluster, or an unknown patient if there is none.
