@@ -9,7 +9,8 @@ extension RangeResult {
   /// Returns the query for the rows that this result lacks, or nil if it is all that the caller asked for.
   func rest(of query: RangeQuery, at revision: Revision) throws(QuartetError) -> RangeQuery? {
     guard query.limit == 0, var rest = query.rest(after: self) else { return nil }
-    guard count ?? 0 <= Self.wholeKeysMax, items.reduce(0, { $0 + $1.encodedBytes }) < Self.wholeBytesMax else {
+    let keys: Int = count ?? items.count
+    guard keys <= Self.wholeKeysMax, items.reduce(0, { $0 + $1.encodedBytes }) < Self.wholeBytesMax else {
       throw QuartetError(
         code: .tooLarge, outcome: .notApplied,
         message: "the range has more than \(Self.wholeKeysMax) keys or \(Self.wholeBytesMax >> 20) MiB: "

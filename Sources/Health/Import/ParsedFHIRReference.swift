@@ -47,7 +47,9 @@ package enum ParsedFHIRReference: Hashable {
   /// Removes `/_history/N` from a reference, because the cluster numbers versions itself.
   static func withoutVersion(_ text: String) -> Substring {
     // The search for a text is slow, and most references have no underscore.
-    guard text.utf8.contains(UInt8(ascii: "_")), let version = text.firstRange(of: "/_history/") else { return text[...] }
+    guard text.utf8.contains(UInt8(ascii: "_")), let version = text.firstRange(of: "/_history/") else {
+      return text[...]
+    }
     return text[..<version.lowerBound]
   }
 

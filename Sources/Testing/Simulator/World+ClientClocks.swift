@@ -31,9 +31,10 @@ extension World {
       violation = violation ?? "\(StaleReads.name): client \(call.client) allowed \(maxAge), and got \(staleness.age)"
     }
     guard !staleness.isLeast, !plan.timing.trustsClock, read.query.revision == .zero else { return }
-    let known = checks.facts.committed(call.group).last(before: clock.moment(of: clock.reading(at: now) - staleness.age))
+    let basis = clock.moment(of: clock.reading(at: now) - staleness.age)
+    let known = checks.facts.committed(call.group).last(before: basis)
     guard LogIndex(reply.header.revision.rawValue) < known else { return }
-    let problem = "client \(call.client) was shown \(reply.header.revision) as \(staleness.age) old, which misses \(known)"
+    let problem = "client \(call.client) got \(reply.header.revision) as \(staleness.age) old, but lacks \(known)"
     violation = violation ?? "\(StaleReads.name): \(problem)"
   }
 }

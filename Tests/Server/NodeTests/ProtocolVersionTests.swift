@@ -72,7 +72,7 @@ struct ProtocolVersionTests {
     log-level = "error"
     """
 
-  @Test("A client that also knows other versions is answered in the highest shared one", arguments: [1...8, 8...8, 8...10])
+  @Test("A client is answered in the highest version that both know", arguments: [1...8, 8...8, 8...10])
   func status(_ offered: ClosedRange<UInt16>) throws {
     let node = try NodeServer.start(try NodeConfiguration(parsing: Self.settings), storage: .memory)
     defer {

@@ -45,7 +45,7 @@ struct RepeatedStaleReadTests {
     }
   }
 
-  @Test("Most repeated stale reads ask no leader, and none has an uncertain age", arguments: 1...3 as ClosedRange<UInt64>)
+  @Test("Most repeated stale reads ask no leader, and all ages are certain", arguments: 1...3 as ClosedRange<UInt64>)
   func repeated(seed: UInt64) async throws {
     try await onThread {
       var reader = try Reader(seed: seed)

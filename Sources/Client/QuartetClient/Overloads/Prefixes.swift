@@ -24,7 +24,8 @@ extension KeyValueStore {
 
   /// Counts the keys that begin with `prefix`.
   public func count(prefix: String, options: ReadOptions = .standard) async throws(QuartetError) -> Reply<Int> {
-    try await range(RangeQuery(range: KeyRange(prefix: prefix), countOnly: true), options: options).map { $0.count ?? 0 }
+    try await range(RangeQuery(range: KeyRange(prefix: prefix), countOnly: true), options: options)
+      .map { $0.count ?? 0 }
   }
 }
 

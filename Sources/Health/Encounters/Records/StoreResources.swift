@@ -203,9 +203,13 @@ public struct StoreResources: EncounterOperation, Decodable {
     func marks(_ json: JSONValue?) -> CallerMarks {
       view.marks(of: json.flatMap { R4.Patient(json: $0) } ?? R4.Patient(unknown: nil), id)
     }
-    if let staged = view.staged.first(where: { $0.type == R4.Patient.type && $0.id == id }) { return marks(staged.body) }
+    if let staged = view.staged.first(where: { $0.type == R4.Patient.type && $0.id == id }) {
+      return marks(staged.body)
+    }
     let address = RowAddress(id.home ?? view.home, Keys.body(R4.Patient.type, id))
-    guard case .row(let row?) = try view.elsewhere(address.nation, address.key, mustAnswer: false) else { return marks(nil) }
+    guard case .row(let row?) = try view.elsewhere(address.nation, address.key, mustAnswer: false) else {
+      return marks(nil)
+    }
     if let known = view.callers[address], known.row == row { return known.marks }
     let found = marks(try? JSONValue(parsing: row))
     view.callers[address] = (row, found)
