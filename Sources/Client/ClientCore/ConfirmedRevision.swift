@@ -11,8 +11,8 @@ struct ConfirmedRevision: Sendable {
   /// By the client's clock. It is nil until a leader has confirmed a read.
   private var moment: Moment?
 
-  /// Raises the revision to one that the client has seen, so that a node which lacks it asks the leader. The client
-  /// therefore reads its own writes, as long as that node has a leader.
+  /// Raises the revision to one that the client has seen, so that a node which lacks it asks the leader. Using the
+  /// proof therefore never hides one of the client's own writes from it.
   mutating func note(seen: Revision) { revision = max(revision, seen) }
 
   mutating func confirm(_ confirmed: Revision, asOf time: Moment) {
