@@ -10,7 +10,8 @@ touch "$records"/{stages,results,others}
 export QUARTET_TEST_TIMES=$records/others
 [ -t 1 ] || export NO_COLOR=1
 stage_name=
-background=
+# The process of each function that runs in the background.
+declare -A background=()
 
 # Runs a command as a stage. If it fails, the script ends, and the times are still printed.
 stage() {
@@ -29,7 +30,7 @@ end_stage() {
 
 time_line() { printf '%4d min %02d s  %s\n' $(($1 / 60)) $(($1 % 60)) "$2"; }
 
-# Starts a command at the lowest priority, so that it gets only the processor time that the other stages leave idle.
+# Starts a function at the lowest priority, so that it gets only the processor time that the other stages leave idle.
 start_background() {
   # With job control the command gets a process group, by which 'finish' can end all its processes.
   set -m
@@ -37,17 +38,17 @@ start_background() {
     trap '[ -z "$stage_name" ] || end_stage " (did not pass)"' EXIT
     # A nice value would not do, because Swift programs that run as root reset it.
     chrt --idle --pid 0 "$BASHPID"
-    "$@"
-  ) < /dev/null &> "$records/background" &
-  background=$!
+    "$1"
+  ) < /dev/null &> "$records/$1" &
+  background[$1]=$!
   set +m
 }
 
 await_background() {
   local status=0
-  wait "$background" || status=$?
-  background=
-  cat "$records/background"
+  wait "${background[$1]}" || status=$?
+  unset "background[$1]"
+  cat "$records/$1"
   return $status
 }
 
@@ -90,7 +91,8 @@ print_slowest() {
 
 # People and CI systems see only the end of a long output, so this repeats what did not pass.
 finish() {
-  [ -z "$background" ] || kill -- "-$background" 2> /dev/null || true
+  local group
+  for group in "${background[@]}"; do kill -- "-$group" 2> /dev/null || true; done
   [ -z "$stage_name" ] || end_stage ' (did not pass)'
   [ ! -s "$records/stages" ] || printf '\n%s\n' "$(cat "$records/stages"; time_line $SECONDS 'in all')"
   if [ -s "$records/results" ]; then

@@ -27,10 +27,12 @@ enum Seeds {
 
   static var isLong: Bool { LongRun.isOn }
 
-  /// The first so many seeds of a profile, and those that have found something.
+  /// The first so many seeds of a profile, and those that have found something. A short run has time for only the
+  /// latest of those, except in `members`, whose rare situations need them all.
   static func smoke(_ profile: SimulationProfile, first count: UInt64) -> [SimulationOptions] {
     let kept = TextFile.lines("Seeds.txt").filter { $0.first == profile.rawValue }.compactMap { UInt64($0[1]) }
-    return (Array(1...count) + kept.filter { $0 > count }).map { SimulationOptions(seed: $0, profile: profile) }
+    let regressions = kept.filter { $0 > count }.suffix(isLong || profile == .members ? .max : Int(count + 3) / 4)
+    return (Array(1...count) + regressions).map { SimulationOptions(seed: $0, profile: profile) }
   }
 
   static func replay(_ seed: UInt64) -> String { "quartet simulate --seed \(seed) --trace" }
