@@ -31,9 +31,8 @@ public struct ClientConfiguration: Hashable, Sendable {
   public var hedgeAfter: Interval
   /// A connection with questions on it that delivers nothing at all for so long is given up.
   public var deadAfter: Interval
-  /// Whether this client's clock may prove the age of a stale answer. A server's may not: if its machine is paused
-  /// together with its clock, the time still passes for its callers.
-  package var provesAges = true
+  /// The machine on whose clock this client proves the ages of stale answers. Without one, it proves none.
+  package var machine: UInt64?
 
   public init(
     addresses: [String], name: String = "client", nation: String = "", preferredNode: String = "",

@@ -115,7 +115,7 @@ extension ClientMachine {
   }
 
   func proofOfAge(for read: ReadRequest, in slot: Int?, at now: Moment) -> ConfirmedRevision? {
-    guard configuration.provesAges, case .stale(let maxAge, _) = read.consistency, let slot,
+    guard configuration.machine != nil, case .stale(let maxAge, _) = read.consistency, let slot,
       routes[slot].confirmed.suffices(for: maxAge, at: now)
     else { return nil }
     return routes[slot].confirmed

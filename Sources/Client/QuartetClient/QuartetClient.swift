@@ -111,7 +111,8 @@ public final class QuartetClient: Sendable {
       addresses: nodes, name: options.name, nation: options.nation?.description ?? "",
       preferredNode: options.preferredNode ?? "", timeout: options.timeout,
       sessionTimeToLive: options.sessionTimeToLive, queueMax: options.queueMax)
-    configuration.provesAges = options.isOfService
+    // A server proves no ages, because time passes for its callers while its machine is paused.
+    configuration.machine = options.isOfService ? BootID.number : nil
     // When many clients connect at once, handshakes wait at the node. Giving up early would only add more of them.
     if credentials != nil {
       configuration.connectTimeout = .seconds(5)

@@ -58,6 +58,7 @@ struct NodeContext {
         byNation: configuration.raft.leadersByNation, system: configuration.raft.systemLeader,
         patience: configuration.raft.leaderPatience),
       nodes: nodes)
+    settings.machine = NodeMachine(id: BootID.number, nodes: nodes)
     settings.retainedBytes = configuration.log.retentionBytes
     // What a busy leader has on its way to a learner in another nation.
     settings.capacity.promotionLag = 4_096

@@ -42,6 +42,7 @@ public struct ReplicaConfiguration: Sendable {
   package var countedKeysMax = Limits.countedKeysMax
   /// One of so many nanoseconds that the clocks of two machines may differ by.
   public var clockDrift: Int64 = 20_000
+  package var machine = NodeMachine.unknown
   /// The highest feature level that this node can apply.
   public var featureLevel = Versions.featureLevel
   /// Addresses that clients are told; from the node's configuration, which an administrator may change.

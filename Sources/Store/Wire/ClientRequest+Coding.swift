@@ -11,7 +11,7 @@ import QuartetModel
 /// | … | changes: keyspace, the query, consistency. cut: the cut. backup: wants a base (1) |
 /// | … | version 7 of a read: the same, and then the caller for whom it is forwarded |
 /// | … | version 8 of propose: the same, and then the time left in milliseconds (4) |
-/// | … | version 9 of a read: as version 7, and then the confirmed revision (8), skips the count (1) |
+/// | … | version 9 of a read: as version 7, and then the confirmed revision (8), machine (8), skips the count (1) |
 ///
 /// The form of hello never changes.
 extension ClientRequest: WireForm {
@@ -47,6 +47,7 @@ extension ClientRequest: WireForm {
       if version >= Self.forwardedVersion { writer.text(read.forwardedFor) }
       if version >= Self.hintedVersion {
         writer.u64(read.confirmedRevision.rawValue)
+        writer.u64(read.machine)
         writer.bool(read.skipsCount)
       }
     case .cluster, .status, .identity: break
@@ -82,6 +83,7 @@ extension ClientRequest: WireForm {
       read.forwardedFor = try reader.text("read's caller", limit: Principal.bytesMax)
       if version == Self.hintedVersion {
         read.confirmedRevision = try reader.revision("confirmed revision")
+        read.machine = try reader.u64("client's machine")
         let skipsCount = try reader.bool("skips the count")
         read.skipsCount = skipsCount
         guard read.skipsCount == skipsCount else { throw .invalid(field: "skips the count") }

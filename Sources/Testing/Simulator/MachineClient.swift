@@ -36,8 +36,10 @@ final class MachineClient {
   init(
     addresses: [String], nation: Nation, width: Int, isRoaming: Bool, sessionTimeToLive: Interval, seed: UInt64
   ) {
-    let configuration = ClientConfiguration(
+    var configuration = ClientConfiguration(
       addresses: addresses, nation: nation.description, timeout: .seconds(6), sessionTimeToLive: sessionTimeToLive)
+    // No node runs on a client's machine.
+    configuration.machine = .max
     machine = ClientMachine(configuration, seed: seed)
     aside = SplitMix64(seed: seed, stream: 1)
     self.width = width

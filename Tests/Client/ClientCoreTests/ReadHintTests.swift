@@ -8,8 +8,8 @@ struct ReadHintTests {
   private let stale = ReadConsistency.stale(maxAge: .seconds(4), notBefore: .zero)
 
   /// The client has written, and a leader has confirmed a read of that write between 1 and 2 s ago.
-  private func cluster(version: UInt16 = 9, provesAges: Bool = true) -> FakeCluster {
-    let cluster = FakeCluster(seed: 1) { $0.provesAges = provesAges }
+  private func cluster(version: UInt16 = 9, machine: UInt64? = 7) -> FakeCluster {
+    let cluster = FakeCluster(seed: 1) { $0.machine = machine }
     for server in cluster.servers.indices { cluster.servers[server].version = version }
     cluster.put(1)
     cluster.run(for: .seconds(1))
@@ -26,6 +26,7 @@ struct ReadHintTests {
     cluster.get(4, of: 3, stale)
     cluster.run(for: .milliseconds(100))
     #expect(try cluster.lastRead?.confirmedRevision == #require(cluster.reply(3)).header.revision)
+    #expect(cluster.lastRead?.machine == 7)
     #expect(try (Interval.milliseconds(1_100) ... .milliseconds(1_200)).contains(#require(cluster.age(4))))
   }
 
@@ -52,7 +53,7 @@ struct ReadHintTests {
 
   @Test("A server's client offers no proof")
   func server() {
-    let cluster = cluster(provesAges: false)
+    let cluster = cluster(machine: nil)
     cluster.get(3, of: 1, stale)
     cluster.run(for: .milliseconds(100))
     #expect(cluster.reply(3) != nil && cluster.lastRead?.confirmedRevision == .zero)

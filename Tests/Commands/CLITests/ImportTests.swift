@@ -67,6 +67,24 @@ private func plain(_ line: String) -> String { (try? JSONValue(parsing: line))?.
     #expect(try await shelf.store.check().faults.filter { !$0.isNote } == [])
   }
 
+  @Test("A repeated import of recent calls gives the same warnings, and makes no new requests")
+  func repeatedWarnings() async throws {
+    let directory = try TemporaryDirectory()
+    let lines = try generated(120).lines.map { line in
+      guard try JSONValue(parsing: line)["resourceType"] == "Encounter" else { return line }
+      let members = try #require(JSONValue(parsing: line).members)
+      let open = [JSONMember("status", "in-progress"), JSONMember("period", ["start": "2026-01-20T08:00:00Z"])]
+      return JSONValue.object(members.filter { !["serviceProvider", "status", "period"].contains($0.name) } + open).text()
+    }
+    let path = try directory.file("day.ndjson", lines.joined(separator: "\n"))
+    let shelf = Shelf()
+    let first = try await shelf.take(path)
+    let rows = shelf.rows.map(\.count)
+    let again = try await shelf.take(path)
+    #expect(first.warnings >= 120 && again.warnings == first.warnings)
+    #expect(shelf.rows.map(\.count) == rows)
+  }
+
   @Test("What is wrong is named by line, path and reason, and everything else goes in")
   func badInput() async throws {
     let directory = try TemporaryDirectory()

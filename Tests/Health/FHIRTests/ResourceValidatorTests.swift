@@ -1,6 +1,7 @@
 import QuartetFHIR
 import QuartetIdentifiers
 import QuartetJSON
+import QuartetTestSupport
 import Testing
 
 private func issues(_ text: String, _ validator: ResourceValidator = ResourceValidator()) throws -> [String] {
@@ -22,6 +23,17 @@ private func patient(_ members: String) throws -> [String] {
       "Organization", "HealthcareService", "QuestionnaireResponse", "CarePlan", "Bundle", "Parameters", "Binary",
     ]
     #expect(Set(needed).isSubset(of: ResourceValidator.resourceTypes))
+  }
+
+  @Test("100,000 spellings of one member are judged, which a quadratic validator would not finish", .hangLimit)
+  func manySpellings() throws {
+    let members = (0..<100_000).map { number in
+      // Combining marks join the underscore into one character.
+      let marks = [1, 50, 2_500].compactMap { Unicode.Scalar(0x300 + number / $0 % 50) }
+      return JSONMember("_" + String(String.UnicodeScalarView(marks)) + "gender", ["id": "a"])
+    }
+    let report = ResourceValidator().validate(.object([JSONMember("resourceType", "Patient")] + members))
+    #expect(report.issues.isEmpty)
   }
 
   @Test("A text of blanks is a warning, and many warnings hide no error")

@@ -178,7 +178,7 @@ extension Golden {
   private static var hintedRead: ReadRequest {
     var read = ReadRequest(
       consistency: .stale(maxAge: .seconds(5), notBefore: .zero), query: .range(RangeQuery(range: .all, limit: 100)))
-    (read.confirmedRevision, read.skipsCount) = (Revision(17), true)
+    (read.confirmedRevision, read.machine, read.skipsCount) = (Revision(17), 0xB007, true)
     return read
   }
 

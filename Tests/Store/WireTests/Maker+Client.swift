@@ -71,6 +71,7 @@ extension Maker {
     var read = ReadRequest(
       consistency: flag() ? .linearizable : .stale(maxAge: interval(), notBefore: revision()), query: query)
     if flag() { (read.confirmedRevision, read.skipsCount) = (revision(), flag()) }
+    if read.confirmedRevision > .zero { read.machine = counter() }
     return read
   }
 

@@ -22,10 +22,15 @@ struct RepeatedStaleReadTests {
         .reduce(0) { $0 + $1.reads.counter }
     }
 
+    static let request = ReadRequest(
+      consistency: .stale(maxAge: .seconds(5), notBefore: .zero), query: .range(RangeQuery(range: .all, limit: 1)))
+
+    mutating func reply(at node: Int) throws -> ClientReply {
+      try call(.read(keyspace: world.clients[0].keyspace, Self.request, node: world.nodes[node].id.name))
+    }
+
     mutating func read(at node: Int) throws -> (revision: Revision, staleness: Staleness?) {
-      let request = ReadRequest(
-        consistency: .stale(maxAge: .seconds(5), notBefore: .zero), query: .range(RangeQuery(range: .all, limit: 1)))
-      let reply = try call(.read(keyspace: world.clients[0].keyspace, request, node: world.nodes[node].id.name))
+      let reply = try reply(at: node)
       guard case .read(let result) = reply.body else { throw FailoverRun.Failure(description: "not a read") }
       return (reply.header.revision, result.staleness)
     }
@@ -53,6 +58,23 @@ struct RepeatedStaleReadTests {
       let answers = try (0..<200).map { try reader.read(at: $0 % 5) }
       #expect(answers.allSatisfy { $0.staleness?.isLeast == false })
       #expect(reader.questions - before < 100, "\(reader.questions - before)")
+    }
+  }
+
+  @Test("The simulator reports an answer that lacks a write from before its stated age", arguments: [true, false])
+  func understatedAge(lacksWrite: Bool) async throws {
+    try await onThread {
+      var reader = try Reader(seed: 1)
+      let (world, older, newer) = (reader.world, try reader.write(), try reader.write())
+      for node in 0..<5 { _ = try reader.read(at: node) }
+      var reply = try reader.reply(at: 0)
+      guard case .read(var result) = reply.body else { throw FailoverRun.Failure(description: "not a read") }
+      result.staleness = Staleness(age: .zero)
+      (reply.body, reply.header.revision) = (.read(result), lacksWrite ? older : newer)
+      let group = world.clients[0].group
+      world.checkAge(
+        of: reply, to: ClientCall(id: 1, client: 0, group: group, body: .read(Reader.request), invoked: .zero))
+      #expect((world.violation != nil) == lacksWrite)
     }
   }
 

@@ -1,6 +1,7 @@
 import Glibc
 import QuartetBase
 import QuartetJSON
+import QuartetNetwork
 import QuartetSystem
 import Synchronization
 
@@ -55,7 +56,7 @@ package final class AccessJournal: Sendable {
     in directory: String, keys: IndexKeys, boot: String? = nil, report: @escaping @Sendable (String) -> Void = { _ in }
   ) {
     self.directory = directory
-    self.boot = boot ?? String(((try? LocalFiles.text(of: "/proc/sys/kernel/random/boot_id")) ?? "").prefix(36))
+    self.boot = boot ?? BootID.text
     self.report = report
     cipher = SIVCipher(key: SIVCipher.derive(SIVCipher.keyBytes, from: keys.digest(of: Self.label).bytes, label: "key"))
   }

@@ -73,12 +73,13 @@ extension Replicas {
   /// Returns the state's age by what was heard before a stale read came, or nil if the leader must be asked.
   ///
   /// The clock of a machine that was paused understates that age. So it counts only if it is trusted, if there is no
-  /// leader to ask, or if the client's clock bounds the age too.
+  /// leader to ask, or if the clock of a client on another machine bounds the age too.
   private func knownAge(_ slot: Int, _ request: ReadRequest, at now: Moment) -> (Moment, ReadTable.Witness)? {
     if configuration.timing.trustsClock || groups[slot].raft.leader == nil {
       return basis(slot, at: now).map { ($0, .runningClock) }
     }
-    guard request.confirmedRevision > .zero, groups[slot].revision >= max(request.confirmedRevision, request.query.revision)
+    guard request.confirmedRevision > .zero, !configuration.machine.mayPause(with: request.machine),
+      groups[slot].revision >= max(request.confirmedRevision, request.query.revision)
     else { return nil }
     // A busy leader has not applied all that it has committed, but has noted the age of an earlier state.
     return (basis(slot, at: now) ?? groups[slot].reads.freshness.basis(applied: groups[slot].applied)).map { ($0, .client) }

@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetClient
+import QuartetIdentifiers
 import QuartetModel
 import QuartetTesting
 import Synchronization
@@ -12,6 +13,23 @@ import Testing
 @Suite("The check of a large store")
 struct CheckProgressTests {
   private static let small = CheckLimits(page: 20, lacking: 40, kept: 100)
+
+  @Test("The cache keeps fewer large resources than small ones", arguments: [(10, 200), (150_000, 8)])
+  func largeResources(bytes: Int, keptMax: Int) throws {
+    let key = [UInt8](repeating: 1, count: 32)
+    var rows = CheckedRows(IndexKeys(nations: Array(repeating: key, count: 4), demographics: key), keptMax: 100)
+    for number in 0..<400 {
+      let name = ResourceName(type: "Binary", id: try #require(ResourceID("b\(number)")))
+      let json = #"{"resourceType":"Binary","id":"b\#(number)","data":"\#(String(repeating: "A", count: bytes))"}"#
+      let address = RowAddress(.wales, Keys.body(name.type, name.id))
+      rows.learn(
+        address,
+        KeyValue(key: address.key, value: Value(Array(json.utf8)), createRevision: .zero, modRevision: .zero, version: 1))
+      try #require(rows.body(name, of: .wales) != nil)
+      rows.forget()
+    }
+    #expect((keptMax / 2...keptMax + 2).contains(rows.countMax))
+  }
 
   /// Returns a test cluster with calls and their related resources. If `isDamaged`, some rows are corrupt.
   private static func ward(_ calls: Int, isDamaged: Bool = false) async throws -> Ward {

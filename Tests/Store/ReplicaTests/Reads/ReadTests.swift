@@ -183,6 +183,27 @@ struct ReadTests {
     }
   }
 
+  @Test(
+    "A client's proof of age spares the leader only if no pause can stop both the client's clock and the node's",
+    arguments: [
+      (7, "10.0.0.1:7400", true), (8, "10.0.0.1:7400", false), (nil, "10.0.0.1:7400", false),
+      (8, "127.0.0.1:7400", true),
+    ] as [(UInt64?, String, Bool)])
+  func sharedMachine(nodeMachine: UInt64?, otherNode: String, isAnswered: Bool) throws {
+    let bench = try Bench(trustsClock: false)
+    let nodes = ["127.0.0.1:7410", otherNode].map {
+      ClusterMap.Node(name: "n", nation: "wales", supplier: "a", client: "", peer: $0, http: "")
+    }
+    bench.replicas.configuration.machine = NodeMachine(id: nodeMachine, nodes: nodes)
+    follow(bench)
+    var request = ReadRequest(
+      consistency: .stale(maxAge: .seconds(60), notBefore: .zero), query: .range(RangeQuery(range: .all)))
+    (request.confirmedRevision, request.machine) = (Revision(1), 8)
+    bench.forgetFrames()
+    bench.feed(.client(ClientToken(connection: 1, number: 1), .read(keyspace: "england", request)))
+    #expect(bench.reads.count == (isAnswered ? 1 : 0) && questions(bench) == (isAnswered ? 0 : 1))
+  }
+
   @Test("A replica that led until it was cut off still says how old its state is")
   func formerLeader() throws {
     let bench = try Bench()
