@@ -25,8 +25,9 @@ extension ClusterScenarios {
       var rest = LabFiles.text(of: log)[...]
       try #require(code == 0, "\(rest)")
       for expected in [
-        "requested", "node england-1 was killed", "node england-2 was killed", "A1 is allocated", "accepted",
-        "All 5 keyspaces take writes", "england-2 is unreachable", "node england-2 runs", "A1 clear", "aGVsbG8=",
+        "requested", "node england-1 was killed", "node england-2 was killed", "A1 is allocated", "-000X26-",
+        "accepted", "All 5 keyspaces take writes", "england-2 is unreachable", "node england-2 runs", "A1 clear",
+        "aGVsbG8=",
       ] {
         rest = rest[try #require(rest.firstRange(of: expected), "'\(expected)' is missing in: \(rest)").upperBound...]
       }

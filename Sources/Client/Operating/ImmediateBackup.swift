@@ -27,7 +27,10 @@ package struct ImmediateBackup: Sendable {
     }
     silent = view.nodes.filter { $0.status == nil }.map(\.name)
     guard !view.writers.isEmpty else {
-      throw OperatingError(.notApplied, "noWriter", "no reachable node has a [backup] table in its settings")
+      throw OperatingError(
+        .notApplied, "noWriter",
+        "no reachable node has a [backup] table in its settings: set up backups as cluster/BACKUP.md describes, "
+          + "or start a local cluster with 'quartet dev --backup DIR'")
     }
     for (node, _) in view.writers {
       try await client.requestImmediateBackup(from: node.file.mapNode, wantsBase: wantsBase)

@@ -35,7 +35,7 @@ public enum CommandLineTool {
       }
       switch try ArgumentParser(root: CommandTree.root).parse(words) {
       case .help(let path, let spec):
-        console.write(HelpPage(path: path, spec: spec).text)
+        console.write(HelpPage(path: path, spec: spec, hasDrills: engine.hasDrills).text)
         return .ok
       case .run(let command):
         return try perform(Invocation(command: command, console: console, engine: engine))

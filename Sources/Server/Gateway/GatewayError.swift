@@ -55,7 +55,9 @@ struct GatewayError: Error, Hashable, Sendable {
   }
 
   static func unknownPath() -> GatewayError {
-    GatewayError(.notFound, reason: "unknownPath", "nothing is served at this path; GET / lists the available paths")
+    GatewayError(
+      .notFound, reason: "unknownPath",
+      "nothing is served at this path; GET / lists the available paths. FHIR has a server of its own: 'quartet serve'")
   }
 
   /// etcd's clients ask at `/v3` unless they are told another path.

@@ -65,6 +65,6 @@ struct NumberTests {
   func lowestTime() async throws {
     let key = "ix/rx/FH542/\(Int64.min)/x"
     region.put(Key(key), #"{"status":"active"}"#.utf8)
-    #expect(try await region.command("encounter", "list", "--pharmacy", "FH542").errors.contains(key))
+    #expect(try await region.command("prescription", "list", "FH542").errors.contains(key))
   }
 }

@@ -258,10 +258,10 @@ private final class Trial {
 
   func runCommands(on subjects: [ResourceName]) async {
     let day = ["--at", "2026-01-10T08:00:00Z"]
-    var lists = [["dispatch", "queues"], ["encounter", "list", "--pharmacy", "FH542"]]
+    var lists = [["dispatch", "queues"], ["prescription", "list", "FH542"]]
     for nation in Nation.allCases.map(\.description) {
       lists.append(["outbox", "list", "--nation", nation])
-      lists.append(["encounter", "list", "--slots", "2000099999", "--nation", nation] + day)
+      lists.append(["appointment", "search", "2000099999", "--nation", nation] + day)
     }
     for words in lists {
       await #expect(throws: Never.self, "\(words)") { try await self.region.command(words) }

@@ -86,7 +86,7 @@ import Testing
         try await shift.failure("encounter", "allocate", second, "--unit", "A1", "--request-id", id).code == "invariant"
       )
     }
-    try await shift.json("encounter", "allocate", first, "--stand-down", "--reason", "not needed")
+    try await shift.json("dispatch", "stand-down", first, "--reason", "not needed")
     let done = try await shift.json("encounter", "allocate", second, "--unit", "A1", "--request-id", id)
     let again = try await shift.json("encounter", "allocate", second, "--unit", "A1", "--request-id", id)
     #expect(done["task"] != nil && again["task"] == done["task"])

@@ -41,9 +41,9 @@ import Testing
     let words = ["--service", "england/RX6", "--priority", "C2", "--to", "by the bandstand"]
     let asked = try await shift.json("encounter", "dispatch", encounter, words[0], words[1], words[2], words[3], words[4], words[5])
     let task = try #require(try asked["task"]?.id())
-    #expect(try await shift.json("encounter", "list", "--dispatch", "england/RX6")["queue"]?.array?.count == 1)
+    #expect(try await shift.json("dispatch", "list", "england/RX6")["queue"]?.array?.count == 1)
     try await shift.json("encounter", "allocate", task, "--unit", "A1", "--user", "desk 1")
-    #expect(try await shift.json("encounter", "list", "--dispatch", "england/RX6")["queue"]?.array == [])
+    #expect(try await shift.json("dispatch", "list", "england/RX6")["queue"]?.array == [])
     #expect(try await shift.failure("encounter", "allocate", task, "--unit", "B2", "--lease", "1").exit == .notApplied)
     for status in ["mobile", "on-scene", "clear"] {
       try await shift.json("encounter", "allocate", task, "--unit", "A1", "--status", status)
@@ -53,7 +53,7 @@ import Testing
       "encounter", "prescribe", encounter, "--medicine", "39113611000001102", "--dosage", "1 tablet a day", "--pharmacy",
       "FH123", "--organisation", "X26")
     #expect(issued["items"]?.array?.count == 1)
-    let items = try await shift.json("encounter", "list", "--pharmacy", "FH123", "--nation", "england")
+    let items = try await shift.json("prescription", "list", "FH123", "--nation", "england")
     #expect(items["items"]?.array?.count == 1)
     let number = try #require(issued["number"]?.string)
     let taken = try await shift.failure(
@@ -82,7 +82,7 @@ import Testing
       PublishSlots(at: .england, of: .new(R4.Schedule(dosService: "2000001", "Urgent care")), [times]),
       as: Request(by: agent, at: try instant("2026-01-09T12:00:00Z")))
     let list = [
-      "encounter", "list", "--slots", "2000001", "--nation", "england", "--at", "2090-01-10T00:00:00Z", "--within", "1d",
+      "appointment", "search", "2000001", "--nation", "england", "--at", "2090-01-10T00:00:00Z", "--within", "1d",
     ]
     func slots() async throws -> [JSONValue] {
       let recorder = Recorder()
@@ -96,7 +96,7 @@ import Testing
     #expect(try await slots().isEmpty)
     #expect(try await shift.failure("encounter", "book", slot, "--encounter", encounter).exit == .notApplied)
     let appointment = try #require(try booked["appointment"]?.id())
-    try await shift.json("encounter", "book", appointment, "--cancel", "--reason", "cannot come")
+    try await shift.json("appointment", "cancel", appointment, "--reason", "cannot come")
     #expect(try await slots().count == 1)
   }
 
@@ -164,7 +164,7 @@ import Testing
       ["open", "--service", "england/X26", "--at", "yesterday"],
       ["open", "--service", "england/X26", "--class", "other"],
       ["open", "--service", "england/X26", "--request-id", "7"], ["list"],
-      ["list", "--open", "england/X26", "--patient", "p"], ["list", "--slots", "1"], ["show", "no such id!"],
+      ["list", "--open", "england/X26", "--patient", "p"], ["show", "no such id!"],
       ["open", "--service", "england/X26", "--expect-version", "0"], ["list", "--changed", "england/X26"],
       ["list", "--open", "england/X26", "--since", "2020-01-01T00:00:00Z"],
     ])
@@ -185,7 +185,7 @@ import Testing
     let id = "e-" + String(repeating: "a", count: 26)
     #expect(try await shift.run(["encounter", "show", id], Recorder()) == .no)
     #expect(try await shift.run(["encounter", "show", "elsewhere"], Recorder()) == .no)
-    let failure = try await shift.failure("encounter", "close", id, "--cancel", "--reason", "x")
+    let failure = try await shift.failure("encounter", "cancel", id, "--reason", "x")
     #expect(failure.exit == .notApplied)
     #expect(failure.code == "not-found")
     let number = try await shift.failure("encounter", "open", "--service", "england/X26", "--number", "9434765919")

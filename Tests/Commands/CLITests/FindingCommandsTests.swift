@@ -24,6 +24,27 @@ struct FindingCommandsTests {
     #expect(CommandSearch.synonyms.values.joined().filter { !exists($0) } == [])
   }
 
+  @Test("An option whose job another command does is refused with that command's name")
+  func replacedOptions() async throws {
+    for (line, commands) in CommandSearch.commandsForOptions {
+      let result = try await run(words: line.split(separator: " ").map(String.init))
+      #expect(result.exit == .usage && commands.allSatisfy { exists($0) && result.errors.contains("'quartet \($0)'") })
+    }
+  }
+
+  @Test("A help page lists the options of drills only in the program that accepts them", arguments: [true, false])
+  func drillOptions(hasDrills: Bool) {
+    let page = HelpPage(path: ["dev"], spec: DevCommands.spec, hasDrills: hasDrills)
+    #expect(page.text.contains("--power-loss-vfs") == hasDrills)
+  }
+
+  @Test(
+    "A refusal names what to type instead",
+    arguments: [("encounter dispatch ID --priority 1", "england: C1, C2, C3, C4"), ("cluster stop", "cluster upgrade")])
+  func explanations(line: String, text: String) async throws {
+    #expect(try await run(words: line.split(separator: " ").map(String.init)).errors.contains(text))
+  }
+
   @Test(
     "A command that is sought in the wrong group is named, also by 'quartet help'",
     arguments: [

@@ -69,10 +69,9 @@ import Testing
       let words = spec.arguments.filter { $0.count == .one }.map { Self.sample($0.kind) }
       for option in spec.allOptions where option.value != nil && !(path == ["generate"]) {
         guard option.kind != .text else {
-          let isDirectoryOfServices = option.name == "--slots" && path == ["encounter", "list"]
           let isAddresses = option.name == "--nodes" && path[0] == "cluster"
           #expect(
-            Self.free.contains(option.name) || isDirectoryOfServices || isAddresses || path == ["encounter", "take"]
+            Self.free.contains(option.name) || isAddresses || path == ["encounter", "take"]
               || option.name == "--request-id" && path[0] == "kv",
             "what does \(path) \(option.name) take?")
           continue

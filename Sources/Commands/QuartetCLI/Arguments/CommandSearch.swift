@@ -47,6 +47,8 @@ struct CommandSearch {
     "cluster health": ["cluster status"],
     "cluster list": ["cluster status"],
     "cluster members": ["cluster status"],
+    "cluster restart": ["cluster upgrade", "cluster drain"],
+    "cluster stop": ["cluster upgrade", "cluster drain"],
     "cluster uncordon": ["cluster drain --undo"],
     "cluster undrain": ["cluster drain --undo"],
     "cluster unisolate": ["cluster readmit"],
@@ -105,6 +107,31 @@ struct CommandSearch {
     "user": ["cert person", "grant", "token create"],
     "verify": ["cluster verify", "backup verify", "encounters check"],
   ]
+
+  /// Maps an option that a command lacks to the commands that do its job.
+  static let commandsForOptions: [String: [String]] = [
+    "encounter allocate --reason": ["dispatch stand-down"],
+    "encounter allocate --stand-down": ["dispatch stand-down"],
+    "encounter book --cancel": ["appointment cancel"],
+    "encounter book --reason": ["appointment cancel"],
+    "encounter close --cancel": ["encounter cancel"],
+    "encounter close --duplicate-of": ["encounter cancel"],
+    "encounter close --entered-in-error": ["encounter entered-in-error"],
+    "encounter close --reason": ["encounter cancel", "encounter entered-in-error"],
+    "encounter close --stand-down": ["encounter cancel"],
+    "encounter list --breaching-in": ["dispatch list"],
+    "encounter list --callbacks": ["callback list"],
+    "encounter list --dispatch": ["dispatch list"],
+    "encounter list --nation": ["appointment search", "prescription list"],
+    "encounter list --pharmacy": ["prescription list"],
+    "encounter list --slots": ["appointment search"],
+    "encounter list --within": ["appointment search"],
+  ]
+
+  /// Returns a hint that names the commands which do the job of an unknown option, or nil.
+  func hint(forOption name: String, of path: [String]) -> String? {
+    Self.commandsForOptions[(path + [name]).joined(separator: " ")].map(question)
+  }
 
   private static let leaseWords: Set<String> = ["lease", "lock", "elect", "--ttl", "--lease"]
 

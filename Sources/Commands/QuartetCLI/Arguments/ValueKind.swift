@@ -177,8 +177,9 @@ public enum ValueKind: Hashable, Sendable {
     var code = text.uppercased().filter { !$0.isWhitespace && $0 != "-" }
     for word in ["CATEGORY", "CAT"] where code.hasPrefix(word) { code = "C" + code.dropFirst(word.count) }
     if let priority = Nation.allCases.lazy.compactMap({ Priority($0, code) }).first { return priority.code }
+    let codes = Nation.allCases.map { "\($0): \(Priority.ambulance(of: $0).map(\.code).joined(separator: ", "))" }
     throw Problem(
-      "takes a priority such as C2 (England) or red (Wales), or one of \(urgencies.joined(separator: ", "))")
+      "takes an ambulance priority (\(codes.joined(separator: "; "))), or one of \(urgencies.joined(separator: ", "))")
   }
 
   /// The patterns of full UK postcodes and of their first halves, with `A` for a letter and `9` for a digit.

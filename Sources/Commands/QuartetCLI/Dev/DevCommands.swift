@@ -34,8 +34,7 @@ enum DevCommands {
       OptionSpec("--encounters", "N", "The total number of encounters. Default 1000.", .wholeNumber),
       OptionSpec("--calls", "N", "Simulate N calls a minute, to watch on the board.", .wholeNumber),
       OptionSpec("--fresh", nil, "First remove what an earlier 'quartet dev' made in the directory, and only that."),
-      OptionSpec(
-        "--power-loss-vfs", nil, "Keep unsynced writes only in memory, so that kill -9 simulates a power loss."),
+      NodeCommand.powerLoss,
       OptionSpec("--topology", "FILE", "Run the nodes of this topology file."),
       OptionSpec("--tls", nil, "Use TLS, with certificates generated in DIR/tls. --fresh keeps their keys."),
       OptionSpec("--backup", "REPO", "Two nodes write backups there. The private key is left as DIR/backup.key."),

@@ -30,11 +30,15 @@ struct DevTour {
       lines += ["# Kill a whole supplier's nodes. The call continues.", "\(program) dev kill --supplier \(supplier)"]
     }
     lines += [
-      "\(program) encounter allocate $task --unit A1", "\(program) encounter show $call", "\(program) cluster status",
+      "\(program) encounter allocate $task --unit A1",
+      "# A clinician prescribes meanwhile.",
+      "\(program) encounter prescribe $call --medicine 322236009 --display 'Paracetamol 500mg tablets' \\",
+      "  --dosage 'as needed' --quantity 32 --prescriber 'the duty doctor' --organisation X26 --pharmacy FH123",
+      "\(program) encounter show $call", "\(program) cluster status",
     ]
     if let supplier { lines += ["# Bring the supplier back.", "\(program) dev restart --supplier \(supplier)"] }
     lines += ["# The ambulance arrives, and is then free again."]
-    lines += ["on-scene", "clear"].map { "\(program) encounter allocate $task --unit A1 --status \($0)" }
+    lines += ["on-scene", "clear"].map { "\(program) dispatch unit $task --unit A1 --status \($0)" }
     return lines + plainKeys
   }
 

@@ -22,7 +22,7 @@ extension EncounterDesk {
     guard accesses.waitingCount == 0 else { return }
     let words =
       invocation.command.arguments
-      + ["--nation", "--open", "--changed", "--dispatch", "--callbacks"].compactMap(invocation.text)
+      + ["--nation", "--open", "--changed"].compactMap(invocation.text)
     let nation = words.lazy.compactMap { Nation(String($0.prefix { $0 != "/" })) }.first
     accesses.note(try invocation.access(to: .everybody(nation ?? .england)))
   }

@@ -111,7 +111,7 @@ enum AppointmentCommands {
 
   private static let cancel = DeskCommand(
     "cancel", "Cancel a booking and free its slot",
-    discussion: "Use it also if the patient left without being seen. The same as 'quartet encounter book APPOINTMENT --cancel'.",
+    discussion: "Use it also if the patient left without being seen.",
     arguments: [appointment], options: [DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet appointment cancel ID --reason 'cannot come'", "Cancel the booking, and free its slot.")],
     work: { try await $0.cancelAppointment() })
@@ -138,7 +138,7 @@ enum AppointmentCommands {
 
 extension EncounterDesk {
   /// - Parameter status: nil for all.
-  func listSlots(_ service: String, in nation: Nation, status: SlotStatus?) async throws {
+  fileprivate func listSlots(_ service: String, in nation: Nation, status: SlotStatus?) async throws {
     let (limit, timeout, from) = (try readLimit(), try invocation.timeout(), try await clusterTime(nation))
     let dosService = try await healthcareService(service, timeout)
     let within = try invocation.interval("--within") ?? .seconds(7 * 86_400)
@@ -184,7 +184,7 @@ extension EncounterDesk {
     }
   }
 
-  func cancelAppointment() async throws -> ExitCode {
+  fileprivate func cancelAppointment() async throws -> ExitCode {
     let appointment = try await subject(R4.Appointment.type, "APPOINTMENT")
     let done = try await perform(CancelAppointment(appointment, reason: try need("--reason", "the reason for the cancellation")))
     report(done, DeskAnswer("appointment", done.result, "cancelled; the slot is free"))

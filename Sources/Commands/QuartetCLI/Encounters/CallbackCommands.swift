@@ -139,7 +139,7 @@ enum CallbackCommands {
 }
 
 extension EncounterDesk {
-  func listCallbacks(_ provider: Service) async throws {
+  fileprivate func listCallbacks(_ provider: Service) async throws {
     if invocation.has("--follow") { return try await follow(QueueFeed(.callback, of: provider, in: store.allowingEachRead(invocation.timeout()))) }
     let (limit, timeout, now) = (try readLimit(), try invocation.timeout(), try await clusterTime(provider.nation))
     let items = try await reading { () async throws(EncounterError) in

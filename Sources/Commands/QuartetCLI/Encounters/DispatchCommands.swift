@@ -190,7 +190,7 @@ enum DispatchCommands {
 
   private static let standDown = DeskCommand.operation(
     "stand-down", "Cancel a task that no longer needs an ambulance",
-    discussion: "Frees its units. The same as 'quartet encounter allocate TASK --stand-down'.",
+    discussion: "Frees its units.",
     arguments: [DeskWords.task], options: [DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet dispatch stand-down TASK --reason 'went by car'",
       "Cancel the task, and free its units.")],
@@ -200,7 +200,7 @@ enum DispatchCommands {
     },
     answer: { _, task in stoodDown(task) })
 
-  static func stoodDown(_ task: VersionedID) -> DeskAnswer {
+  private static func stoodDown(_ task: VersionedID) -> DeskAnswer {
     DeskAnswer("task", task, "stood down; its units are free")
   }
 
@@ -232,7 +232,7 @@ enum DispatchCommands {
 }
 
 extension EncounterDesk {
-  func listDispatch(_ service: Service) async throws {
+  fileprivate func listDispatch(_ service: Service) async throws {
     if invocation.has("--follow") {
       return try await follow(QueueFeed(.dispatch, of: service, in: store.allowingEachRead(invocation.timeout())), placesOf: service)
     }

@@ -18,7 +18,7 @@ enum EncounterCommands {
     examples: [
       .init("quartet encounter open --service england/X26", "An unknown caller; prints the encounter's id."),
       .init("quartet encounter triage ID --disposition Dx11 --priority callback-1h", "Record the disposition."),
-      .init("quartet encounter list --dispatch england/RX6", "The ambulance queue, most urgent first."),
+      .init("quartet encounter list --open england/X26", "The service's open encounters, oldest first."),
       .init("quartet encounter show ID", "Its status and related resources."),
     ],
     commands: [

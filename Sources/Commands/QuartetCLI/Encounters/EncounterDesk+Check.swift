@@ -11,9 +11,9 @@ extension EncounterCommands {
       their contents, and makes the exit code 1. A finding that an operation still in progress could explain is \
       reported only as a note.
 
-      The check makes two kinds of repair, and changes nothing else. It completes or rolls back cross-border requests \
-      that were interrupted more than a minute ago. It also updates handed-over tasks that missed a change to their \
-      call, such as a new address.
+      The check makes three kinds of repair, and changes nothing else. It completes or rolls back cross-border \
+      requests that were interrupted more than a minute ago. It updates handed-over tasks that missed a change to \
+      their call, such as a new address. And it copies a call's details that its patient's record missed.
       """,
     options: [
       OptionSpec(

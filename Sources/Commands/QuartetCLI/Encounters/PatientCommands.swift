@@ -132,7 +132,8 @@ extension EncounterDesk {
     do throws(IdentifierFault) {
       return try PatientNumber(text)
     } catch {
-      throw .usage("\(name) \(error): give a ten-digit NHS, CHI or H&C number, and check it with the patient")
+      let fault = error == .date ? "is in the range of Scotland's CHI numbers, but \(error)" : "\(error)"
+      throw .usage("\(name) \(fault): give a ten-digit NHS, CHI or H&C number, and check it with the patient")
     }
   }
 

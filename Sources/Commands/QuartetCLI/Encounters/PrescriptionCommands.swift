@@ -42,8 +42,8 @@ enum PrescriptionCommands {
     "dispense", "Record that an item was dispensed",
     discussion: """
       Read 'quartet prescription safety' first, and record the dispense before you hand the medicine over, because \
-      this command warns if the patient has allergies, the item has expired, or its call was reassigned to another \
-      patient. With --partly, the rest can be dispensed later.
+      this command refuses an expired item, and warns if the patient has allergies or the call was reassigned to \
+      another patient. With --partly, the rest can be dispensed later.
       """,
     arguments: [item],
     options: [
@@ -116,7 +116,7 @@ enum PrescriptionCommands {
 
 extension EncounterDesk {
   /// A pharmacy near a border is sent prescriptions from both sides, so all nations are asked unless one is named.
-  func listPrescriptions(_ pharmacy: String) async throws -> ExitCode {
+  fileprivate func listPrescriptions(_ pharmacy: String) async throws -> ExitCode {
     let (limit, timeout) = (try readLimit(), try invocation.timeout())
     var (items, silent): ([PrescriptionFound], [Nation]) = ([], [])
     if let nation = try FHIRCommands.nation(invocation) {

@@ -54,7 +54,7 @@ enum HelpCommand {
         }
         spec = child
       }
-      invocation.console.write(HelpPage(path: words, spec: spec).text)
+      invocation.console.write(HelpPage(path: words, spec: spec, hasDrills: invocation.engine.hasDrills).text)
       return .ok
     })
 

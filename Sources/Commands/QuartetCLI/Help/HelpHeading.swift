@@ -5,7 +5,7 @@ struct HelpHeading {
   let commands: [String]
 
   static let all: [HelpHeading] = [
-    HelpHeading(title: "Try it", commands: ["dev", "kv", "generate", "simulate", "version", "help"]),
+    HelpHeading(title: "Try it", commands: ["dev", "kv", "generate", "version", "help"]),
     HelpHeading(
       title: "Run a cluster", commands: ["cluster", "node", "serve", "cert", "grant", "role", "token", "oidc", "rules"]),
     HelpHeading(
@@ -20,6 +20,7 @@ struct HelpHeading {
         "encounter", "patient", "allergy", "dispatch", "callback", "appointment", "prescription", "outbox",
         "encounters", "fhir", "archive",
       ]),
+    HelpHeading(title: "Only in a build from source", commands: ["simulate"]),
   ]
 
   /// Returns each command's words and its summary.

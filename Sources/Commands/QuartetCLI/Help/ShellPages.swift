@@ -23,7 +23,7 @@ struct ShellPages {
       lines += [".SS \"\(Self.roff(page.usage))\"", Self.roff(page.spec.summary + ".")]
       for paragraph in page.spec.discussion.split(separator: "\n\n") { lines += [".PP", Self.roff(String(paragraph))] }
       for argument in page.spec.arguments { lines += Self.item(argument.name, argument.doc) }
-      for option in page.spec.options { lines += Self.item(option.usage, option.doc) }
+      for option in page.spec.options where !option.isForDrills { lines += Self.item(option.usage, option.doc) }
       for example in page.spec.examples { lines += Self.item("$ \(example.command)", example.meaning) }
     }
     for topic in topics {
@@ -48,7 +48,7 @@ struct ShellPages {
   var completions: String {
     let cases = commands.map { page in
       let children = page.spec.children.map(\.name).joined(separator: " ")
-      let options = page.spec.allOptions.map(\.name).joined(separator: " ")
+      let options = page.options.map(\.name).joined(separator: " ")
       return "    '\(page.path.map { " " + $0 }.joined())') commands='\(children)' options='\(options)' ;;"
     }
     return """

@@ -6,6 +6,10 @@ import QuartetTopology
 
 /// `quartet node`: one node in this process.
 enum NodeCommand {
+  static let powerLoss = OptionSpec(
+    "--power-loss-vfs", nil, "Keep unsynced writes only in memory, so that kill -9 simulates a power loss."
+  ).forDrills
+
   static let spec = CommandSpec(
     "node", "Run one node in this process",
     discussion: """
@@ -32,10 +36,7 @@ enum NodeCommand {
       OptionSpec("--config", "FILE", "The settings file."),
       OptionSpec("--check", nil, "Check the settings and the certificates that they name, and exit."),
       OptionSpec("--print-config", nil, "Print a documented settings file and exit."),
-      OptionSpec(
-        "--power-loss-vfs", nil, "Keep unsynced writes only in memory, so that kill -9 simulates a power loss."
-      ),
-      OptionSpec("--fault-file", "FILE", "Inject the disk faults that this file lists. For drills."),
+      powerLoss, OptionSpec("--fault-file", "FILE", "Inject the disk faults that this file lists.").forDrills,
       OptionSpec("--with-parent", "PID", "Stop gracefully when the parent process with this id exits.", .wholeNumber),
     ],
     examples: [

@@ -32,7 +32,7 @@ extension EncounterCommands {
     work: { try await $0.dispatch() })
 
   static let allocate = DeskCommand(
-    "allocate", "Send a unit to a task, or update its status",
+    "allocate", "Send a unit to a task",
     discussion: """
       Claims the task for --user and sends the unit as its leading one. A task that another dispatcher has claimed is \
       refused, as is a unit that is on another task.
@@ -44,16 +44,10 @@ extension EncounterCommands {
       OptionSpec("--lease", "N", "An existing claim number.", .wholeNumber),
       OptionSpec("--support", nil, "Send it as a supporting unit."),
       OptionSpec(
-        "--status", "STATUS", "The unit's new status: mobile, on-scene, conveying, at-hospital, clear.",
+        "--status", "STATUS", "Update the unit's status instead, as 'quartet dispatch unit' does.",
         .word(UnitStatus.allCases.map(\.rawValue))),
-      OptionSpec("--stand-down", nil, "Cancel the task and free its units; with --reason."), DeskWords.reason,
     ] + DeskWords.writing,
-    examples: [
-      .init("quartet encounter allocate TASK --unit A1", "Claim it and send A1."),
-      .init("quartet encounter allocate TASK --unit A1 --status on-scene", "Record that unit A1 has arrived."),
-      .init(
-        "quartet encounter allocate TASK --stand-down --reason 'not needed'", "Cancel the task, and free its units."),
-    ],
+    examples: [.init("quartet encounter allocate TASK --unit A1", "Claim it and send A1.")],
     work: { try await $0.allocate() })
 }
 
@@ -88,15 +82,6 @@ extension EncounterDesk {
 
   fileprivate func allocate() async throws -> ExitCode {
     let task = try await resource(R4.Task.type, invocation.required(0), called: "TASK")
-    if invocation.has("--stand-down") {
-      guard invocation.text("--unit") == nil else {
-        throw CommandFailure.usage(
-          "--stand-down frees all units, so it cannot be used with --unit. To free one, use --status clear")
-      }
-      let done = try await perform(StandDown(task, reason: try need("--reason", "why no ambulance is needed any more")))
-      report(done, DispatchCommands.stoodDown(done.result))
-      return .ok
-    }
     let unit = try await unit(of: task)
     if let status = try member("--status", of: UnitStatus.self) {
       let done = try await perform(UpdateUnitStatus(unit, on: task, status))

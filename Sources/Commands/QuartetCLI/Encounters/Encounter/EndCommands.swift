@@ -2,17 +2,14 @@ import QuartetEncounters
 import QuartetJSON
 
 extension EncounterCommands {
-  private static let standDown = OptionSpec(
-    "--stand-down", nil, "When cancelling: end its waiting tasks and callbacks too, within one nation.")
-
   static let close = DeskCommand(
     "close", "End an encounter",
     discussion: """
       To close an encounter, give its --outcome, and either a GP practice to notify (--tell) or a reason to notify \
       nobody (--tell-nobody). The encounter must have no outstanding work.
 
-      Use --cancel instead if the caller hung up. Use --entered-in-error for an encounter that should never have been \
-      recorded; it is then kept, but hidden.
+      If the caller hung up, use 'quartet encounter cancel'. For an encounter that should never have been recorded, \
+      use 'quartet encounter entered-in-error'.
       """,
     arguments: [DeskWords.encounter],
     options: [
@@ -23,15 +20,10 @@ extension EncounterCommands {
         "The organisations that get a summary of the encounter (post event message). The first is asked to act on "
           + "it.", .organisations),
       OptionSpec("--tell-nobody", "REASON", "Why nobody is notified."),
-      OptionSpec("--cancel", nil, "Cancel the encounter; with --reason."),
-      OptionSpec("--duplicate-of", "ID", "With --cancel: the encounter that is kept."), standDown,
-      OptionSpec("--entered-in-error", nil, "It should never have been recorded; with --reason."), DeskWords.reason,
     ] + DeskWords.writing,
     examples: [
       .init(
-        "quartet encounter close ID --outcome 182992009 --tell W97003", "Close it as treated, and notify the practice."),
-      .init(
-        "quartet encounter close ID --cancel --reason 'caller hung up'", "Cancel a call that the caller abandoned."),
+        "quartet encounter close ID --outcome 182992009 --tell W97003", "Close it as treated, and notify the practice.")
     ],
     work: { try await $0.close() })
 
@@ -40,12 +32,13 @@ extension EncounterCommands {
     discussion: """
       For a duplicate, --duplicate-of names the encounter to keep, which gets this one's priority, danger and details. \
       Prescriptions and bookings stay active, and a warning lists them. An encounter with outstanding work cannot be \
-      cancelled: add --stand-down to end its waiting tasks and callbacks too. The same as 'quartet encounter close \
-      --cancel'.
+      cancelled: add --stand-down to end its waiting tasks and callbacks too.
       """,
     arguments: [DeskWords.encounter],
-    options: [DeskWords.reason, OptionSpec("--duplicate-of", "ID", "The encounter that is kept."), standDown]
-      + DeskWords.writing,
+    options: [
+      DeskWords.reason, OptionSpec("--duplicate-of", "ID", "The encounter that is kept."),
+      OptionSpec("--stand-down", nil, "End its waiting tasks and callbacks too, within one nation."),
+    ] + DeskWords.writing,
     examples: [
       .init("quartet encounter cancel ID --reason 'caller hung up'", "Cancel a call that the caller abandoned."),
       .init(
@@ -59,8 +52,7 @@ extension EncounterCommands {
     discussion: """
       The encounter is kept but hidden. It no longer counts as a call, and allows no further steps. Its open orders, \
       such as prescriptions, are cancelled, and its findings, triage and advice are marked as entered in error too. If \
-      a warning says that some were left out, run the command again. The same as 'quartet encounter close \
-      --entered-in-error'.
+      a warning says that some were left out, run the command again.
       """,
     arguments: [DeskWords.encounter], options: [DeskWords.reason] + DeskWords.writing,
     examples: [
@@ -73,12 +65,6 @@ extension EncounterCommands {
 
 extension EncounterDesk {
   fileprivate func close() async throws -> ExitCode {
-    switch (invocation.has("--cancel"), invocation.has("--entered-in-error")) {
-    case (true, true): throw CommandFailure.usage("give --cancel or --entered-in-error, not both")
-    case (true, false): return try await cancel()
-    case (false, true): return try await enterInError()
-    case (false, false): break
-    }
     let outcome = try outcome()
     let message = try message()
     let encounter = try await subject(R4.Encounter.type, "ENCOUNTER")

@@ -3,20 +3,12 @@ import QuartetJSON
 
 extension EncounterCommands {
   static let list = DeskCommand(
-    "list", "List encounters, queues, slots or prescriptions",
-    discussion:
-      "Choose what to list with one of --open, --changed, --patient, --dispatch, --callbacks, --slots and --pharmacy.",
+    "list", "List a service's or a patient's encounters",
+    discussion: "Choose what to list with one of --open, --changed and --patient.",
     options: [
       OptionSpec("--open", "NATION/ODS", "Encounters that a service has open, oldest first.", .service),
       OptionSpec("--changed", "NATION/ODS", "A service's encounters that began or changed in a period.", .service),
       OptionSpec("--patient", "ID", "Encounters of a patient in all nations, latest first."),
-      OptionSpec("--dispatch", "NATION/ODS", "Tasks waiting for a unit, most urgent first.", .service),
-      OptionSpec("--callbacks", "NATION/ODS", "Waiting callbacks.", .service),
-      OptionSpec("--slots", "DOS-ID", "Free slots of a healthcare service, by its id in the directory of services."),
-      OptionSpec("--pharmacy", "ODS", "Prescription items for a pharmacy, latest first.", .organisation),
-      OptionSpec("--nation", "NATION", "With --slots: the keyspace. With --pharmacy: only this nation.", .nation),
-      OptionSpec("--breaching-in", "TIME", "With --dispatch: tasks whose target falls within this time.", .duration),
-      OptionSpec("--within", "TIME", "With --slots: how far from now (or --at). Default 7d.", .duration),
       OptionSpec("--since", "TIME", "With --changed: the start of the period, by the time of recording.", .moment),
       OptionSpec("--before", "TIME", "With --changed: the end of the period. Default now.", .moment),
       DeskWords.limit, DeskWords.at,
@@ -26,16 +18,13 @@ extension EncounterCommands {
       .init(
         "quartet encounter list --changed england/RX6 --since 2026-01-10T09:30:00Z",
         "List the calls that the service RX6 must fetch after an outage."),
-      .init(
-        "quartet encounter list --dispatch wales/RT4 --breaching-in 5m",
-        "List tasks due to miss their response target within five minutes."),
     ],
     work: { try await $0.list() })
 }
 
 extension EncounterDesk {
   fileprivate func list() async throws -> ExitCode {
-    let ways = ["--open", "--changed", "--patient", "--dispatch", "--callbacks", "--slots", "--pharmacy"]
+    let ways = ["--open", "--changed", "--patient"]
     let given = ways.filter { invocation.text($0) != nil }
     guard given.count == 1 else { throw CommandFailure.usage("give one of \(ways.joined(separator: ", "))") }
     for option in ["--since", "--before"] where invocation.has(option) && given[0] != "--changed" {
@@ -58,8 +47,10 @@ extension EncounterDesk {
             + "so calls transferred from there may be missing or out of date")
       }
       return silent.isEmpty ? .ok : .partly
-    case "--changed": try await listChanged()
-    case "--patient":
+    case "--changed":
+      try await listChanged()
+      return .ok
+    default:
       let patient = try await resource(R4.Patient.type, try need("--patient", "the patient's id"), called: "--patient")
       let found: PartialAnswer<(calls: [EncounterFound], warnings: [EncounterWarning])> = try await despiteSilence {
         let (calls, warnings): ([EncounterFound], [EncounterWarning]) = try await $0.within(timeout)
@@ -73,20 +64,7 @@ extension EncounterDesk {
       await warnIfNotRebuilt("encounters of merged records, or that name the patient by number, may be missing")
       listEncounters(try limited(found.value.calls), silent: found.silent, warnings: found.value.warnings)
       return report(silent: found.silent)
-    case "--slots":
-      let nation = try neededNation("the service's nation")
-      try await listSlots(
-        try need("--slots", "the service's id in the directory of services"), in: nation, status: .free)
-    case "--pharmacy":
-      return try await listPrescriptions(try need("--pharmacy", "the pharmacy's ODS code"))
-    case "--dispatch": try await listDispatch(try neededService("--dispatch", "the queue's service"))
-    default:
-      if invocation.text("--breaching-in") != nil {
-        throw CommandFailure.usage("--breaching-in can be used only with --dispatch")
-      }
-      try await listCallbacks(try neededService("--callbacks", "the queue's service"))
     }
-    return .ok
   }
 
   private func listChanged() async throws {
