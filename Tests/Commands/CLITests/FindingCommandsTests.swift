@@ -40,7 +40,7 @@ struct FindingCommandsTests {
 
   @Test(
     "A refusal names what to type instead",
-    arguments: [("encounter dispatch ID --priority 1", "england: C1, C2, C3, C4"), ("cluster stop", "cluster upgrade")])
+    arguments: [("encounter dispatch ID --priority 1", "C3, HCP3, IFT3, C4"), ("cluster stop", "cluster upgrade")])
   func explanations(line: String, text: String) async throws {
     #expect(try await run(words: line.split(separator: " ").map(String.init)).errors.contains(text))
   }
