@@ -245,7 +245,7 @@ import Testing
       (.wholeNumber, ["1.5", "1,00", "0x10", "1e3", "ten", "1,,000"], "whole number"),
       (.postcode, ["123", "M1 1AE1", "M?"], "M1 1AE"),
       (.service, ["X26", "england", "france/X26", "england/X"], "england/X26"),
-      (.priority, ["C9", "pink"], "C2 (England)"),
+      (.priority, ["C9", "pink"], "wales: purple, red"),
       (.identifier, ["7", "00000000000000000000000000000000"], "32 hexadecimal"),
     ]
     for (kind, texts, part) in cases {
