@@ -23,7 +23,7 @@ public struct ImportOptions: Sendable {
   /// Whether to ignore the checkpoint of an interrupted run, and start from the beginning.
   public var isFromStart = false
   /// The maximum number of concurrent transactions.
-  public var inFlightMax = 48
+  public var inFlightMax = 8
   /// How long one transaction may take before it is tried again.
   public var timeout = Interval.seconds(20)
   /// How long to keep retrying while the cluster is unavailable.

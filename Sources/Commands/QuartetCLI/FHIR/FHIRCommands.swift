@@ -69,7 +69,9 @@ enum FHIRCommands {
         "--strict", nil, "Refuse invalid identifiers (check digits, ranges) instead of warning."),
       OptionSpec("--unknown-types", nil, "Accept resource types outside R4, with minimal validation."),
       OptionSpec("--from-start", nil, "Start from the beginning instead of resuming."),
-      OptionSpec("--in-flight", "N", "Concurrent transactions. Default 48.", .wholeNumber), IndexKeyFile.option,
+      OptionSpec(
+        "--in-flight", "N", "Concurrent transactions. Default 8; more are faster, but delay live calls.", .wholeNumber),
+      IndexKeyFile.option,
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [
