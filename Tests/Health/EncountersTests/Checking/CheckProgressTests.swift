@@ -22,9 +22,9 @@ struct CheckProgressTests {
       let name = ResourceName(type: "Binary", id: try #require(ResourceID("b\(number)")))
       let json = #"{"resourceType":"Binary","id":"b\#(number)","data":"\#(String(repeating: "A", count: bytes))"}"#
       let address = RowAddress(.wales, Keys.body(name.type, name.id))
+      let value = Value(Array(json.utf8))
       rows.learn(
-        address,
-        KeyValue(key: address.key, value: Value(Array(json.utf8)), createRevision: .zero, modRevision: .zero, version: 1))
+        address, KeyValue(key: address.key, value: value, createRevision: .zero, modRevision: .zero, version: 1))
       try #require(rows.body(name, of: .wales) != nil)
       rows.forget()
     }
