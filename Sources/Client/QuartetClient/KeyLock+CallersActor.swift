@@ -20,7 +20,7 @@ extension ChangeSource {
   ///     cancelled. Each request gets at least a second, so the wait may be longer while the cluster is slow.
   /// - Throws: `deadlineExceeded` after `timeout`, and then `body` has not run. `lockLost` if the lock may have been
   ///   lost, or `clusterReplaced`: then `body` is cancelled, and has ended before this returns. `lockKeyWritten` if
-  ///   `body` has written the lock's own key.
+  ///   `body` has written the lock's own key. `invalidArgument` if that key already holds data without a lease.
   public func holdingLock<Result>(
     _ key: some KeyConvertible, timeToLive: Duration = .seconds(10), holder: any ValueConvertible = "",
     timeout: Duration? = nil, isolation: isolated (any _Concurrency.Actor)? = #isolation,

@@ -61,8 +61,6 @@ public final class QuartetClient: Sendable {
   package let usesTLS: Bool
   let reporter: EventReporter?
   let locks = HeldLocks()
-  /// It is nil in Quartet's own programs.
-  let warnings: UsageWarnings?
   /// Is told if an address leads to another node, in the cases where a command goes on without that node's answer.
   package let warnOfOtherNode: @Sendable (String) -> Void
 
@@ -90,7 +88,6 @@ public final class QuartetClient: Sendable {
     warnOfOtherNode: @escaping @Sendable (String) -> Void = { _ in }
   ) throws(QuartetError) {
     self.warnOfOtherNode = warnOfOtherNode
-    warnings = options.isOfService ? UsageWarnings() : nil
     guard !nodes.isEmpty else {
       throw QuartetError(code: .invalidArgument, outcome: .notApplied, message: "a client needs a node's address")
     }

@@ -149,22 +149,17 @@ struct TransactTests {
     }
     #expect(found(.put(key: "q/1", value: "")) == "q/" && found(.delete(.all, wantsPrevious: false)) != nil)
     #expect(found(.put(key: "queue/1", value: "")) == nil && found(.delete(key: "app/1")) == nil)
-    let lines = Mutex(0)
-    let warnings = UsageWarnings { _ in lines.withLock { $0 += 1 } }
-    for _ in 0..<2 { warnings.warn(.lockOfData, "") }
-    #expect(lines.withLock { $0 } == 1)
   }
 
-  @Test("A lock says that its key was written, or holds data")
+  @Test("A lock says that its key was written, and refuses a key that holds data")
   func lockOfData() async throws {
     let written = await failure { try await store.holdingLock("rota") { _ in _ = try await store.put("rota", "four") } }
     #expect(written?.code == .lockKeyWritten && store.rows.isEmpty)
     let kept = try await store.get("rota", asOf: written?.revision ?? .zero)
     #expect(try kept.string == "four")
     try await store.put("rota", "four")
-    #expect(
-      await failure { try await store.holdingLock("rota", timeout: .zero) { _ in } }?.message.contains("holds data")
-        == true)
+    let refused = await failure { try await store.holdingLock("rota", timeout: .zero) { _ in } }
+    #expect(refused?.code == .invalidArgument && refused?.outcome == .notApplied && store.rows.count == 1)
   }
 
   @Test("Waiting until ready returns, or says what is missing")
