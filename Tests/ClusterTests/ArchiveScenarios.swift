@@ -123,6 +123,14 @@ private struct ArchivedCall {
     }
   }
 
+  func expectBackupKeyRefused() async throws {
+    let copies = "\(place)/a \(place)/b --key \(place)/backup.key,\(place)/archive.key"
+    for line in ["archive run \(copies) --after 7d \(asArchivist)", "patient erase \(patient) \(copies) --plan"] {
+      let result = try await attempt(line)
+      #expect(result.code == 65 && result.errors.contains("is the backup key of"), "\(line): \(result.errors)")
+    }
+  }
+
   func expectWarnings(_ isArchived: Bool) async throws {
     for line in [
       "encounter show \(call)", "encounter show \(call) --history", "patient accesses \(patient)",
@@ -320,6 +328,7 @@ extension ClusterScenarios {
         if Lab.isLong { try await call.expectWarnings(false) }
         try await call.archive()
         try await call.expectLimitsOfRole()
+        try await call.expectBackupKeyRefused()
         try await call.expectWarnings(true)
         try await call.recall()
         try await call.archive()

@@ -1,5 +1,5 @@
 import QuartetAdministration
-import QuartetBase
+package import QuartetBase
 package import QuartetWire
 
 /// The lines and warnings about backups in `quartet cluster status`.
@@ -12,6 +12,11 @@ extension ClusterView {
       guard let backup = node.status?.facts.backup, !backup.keyspaces.isEmpty else { return nil }
       return (node, backup)
     }
+  }
+
+  /// Returns the name of a reachable node that encrypts backups to the key with this hash, or nil if there is none.
+  package func backupWriter(usingKey hash: Digest) -> String? {
+    writers.first { writer in writer.backup.keyspaces.contains { $0.keys.contains(hash) } }?.node.name
   }
 
   package var backupLines: [String] {

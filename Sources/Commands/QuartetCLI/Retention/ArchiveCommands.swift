@@ -104,6 +104,7 @@ extension EncounterDesk {
     options.callsPerSecond = try invocation.integer("--rate", in: 1...10_000) ?? options.callsPerSecond
     options.isPlan = invocation.has("--plan")
     let storage: ArchiveStorage = try archiveStorage(invocation.command.arguments)
+    try await requireSeparateKey(for: storage)
     let cluster: RetentionClient = try retention()
     if !options.isPlan, try await !cluster.hasArchive() {
       try confirm("This starts archiving. If the archive's key is lost, so are the archived calls.")

@@ -2,6 +2,7 @@ import Glibc
 import QuartetBase
 import QuartetEncounters
 import QuartetNetwork
+import QuartetOperating
 import QuartetRetention
 import QuartetStorage
 
@@ -54,6 +55,18 @@ extension EncounterDesk {
       throw CommandFailure.usage("the two directories are the same: give directories at two different suppliers")
     }
     return storage
+  }
+
+  /// Refuses to encrypt archive files to a backup key. Backups hold values that the data keys also encrypt, but archive
+  /// files do not, so the backup key alone would then reveal patient data. Unreachable nodes are not checked.
+  func requireSeparateKey(for storage: ArchiveStorage) async throws(CommandFailure) {
+    guard let hash = storage.writingKeyHash, let connection else { return }
+    let view: ClusterView = await ClusterView.ask(connection.client, connection.cluster)
+    guard let writer = view.backupWriter(usingKey: hash) else { return }
+    throw CommandFailure(
+      .badData, "wrongKey",
+      "the first key of --key is the backup key of \(writer), and the archive needs a key of its own: see 'Set it up' "
+        + "in ARCHIVE.md. If existing files use the backup key, give it after the new key, as in --key NEW,OLD")
   }
 
   /// Asks for confirmation unless `--yes` is given. Unlike `ConfirmationPrompt.obtain`, it throws if there is no terminal.

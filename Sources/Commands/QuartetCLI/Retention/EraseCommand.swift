@@ -42,6 +42,7 @@ extension EncounterDesk {
     let cluster: RetentionClient = try retention()
     let holds: LegalHoldStore = try legalHolds()
     try await cluster.requireErasable(with: storage, holds: holds)
+    try await requireSeparateKey(for: storage)
     let show: (@autoclosure () -> String) -> Void = progressLine()
     let patient: ResourceAddress = try await patientToErase(in: cluster)
     var plan: ErasurePlan = try await resumable {

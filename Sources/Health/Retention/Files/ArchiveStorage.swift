@@ -32,6 +32,9 @@ package struct ArchiveStorage: Sendable {
     self.secrets = secrets
   }
 
+  /// The hash of the key that encrypts new files. Nil if no key or no directory was given.
+  package var writingKeyHash: Digest? { directories.isEmpty ? nil : keys.first?.keyHash }
+
   // MARK: Listing
 
   /// Calls `visit` once for each archive file, in the order of their names. It passes all copies of that file, the
