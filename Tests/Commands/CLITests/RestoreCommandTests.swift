@@ -54,6 +54,17 @@ struct RestoreCommandTests {
     #expect(try restoration(1, 1, 1, 1, 1, isolated: "D") != nil)
   }
 
+  @Test("No restored cluster is founded while the former one has a leader, but silent nodes do not prevent it")
+  func formerCluster() throws {
+    func check(_ former: MadeUpCluster) throws(OperatingError) {
+      try FoundingCheck.requireStopped(former.view.nodes, listedIn: "cluster.json")
+    }
+    let refusal = #expect(throws: OperatingError.self) { try check(MadeUpCluster()) }
+    #expect(refusal?.code == "clusterExists" && refusal?.message.contains("england-1 (127.0.0.1:7400)") == true)
+    try check(MadeUpCluster(leaders: [:]))
+    try check(MadeUpCluster(down: Set(MadeUpCluster.names)))
+  }
+
   @Test("Status warns if all writers of backups are one supplier's")
   func loneWriter() {
     func warning(_ writers: String...) -> String? {

@@ -54,6 +54,7 @@ enum InitCommand {
     var founder = ClusterFounder(nodes: cluster.nodes.map(\.mapNode), timeout: timeout, tls: cluster.tls)
     founder.restoration = try await FoundingCheck.restoration(of: cluster.nodes, client)
     try await checkRestored(invocation.has("--restored"), founder, client)
+    if founder.restoration != nil { try await checkFormerCluster(replacedBy: cluster, invocation) }
     let setUp: SecureSetUp? = try await SecureSetUp(of: cluster, client, invocation)
     let genesis = try await founder.found()
     let rulesPlace: String? = invocation.text("--write") ?? invocation.text("--topology")
@@ -105,6 +106,24 @@ enum InitCommand {
     }
     throw refusal(
       "no node has restored states. Copy the files restored-*.db into their data directories, and start them again")
+  }
+
+  /// Refuses if the cluster in the file that `--write` replaces still runs on other machines.
+  private static func checkFormerCluster(replacedBy cluster: ClusterFile, _ invocation: Invocation) async throws {
+    guard let path = invocation.text("--write"),
+      let bytes = try? LocalFiles.contents(of: path, limit: ClusterFile.sizeMax),
+      let former = try? ClusterFile(parsing: bytes)
+    else { return }
+    let reused = Set(cluster.nodes.map(\.client))
+    let others = former.nodes.filter { !reused.contains($0.client) }
+    // The client refuses the file's isolated suppliers, so that their nodes cannot prevent the restore.
+    guard !others.isEmpty,
+      let client = try? invocation.client(
+        nodes: others.map(\.client), tls: cluster.tls, timeout: ClusterView.quickTimeout, refusing: former.refused)
+    else { return }
+    defer { client.close() }
+    let answers = await ClusterView.answers(client, others)
+    try FoundingCheck.requireStopped(answers, listedIn: path)
   }
 
   private static func founders(_ invocation: Invocation, _ timeout: Interval) async throws -> ClusterFile {
