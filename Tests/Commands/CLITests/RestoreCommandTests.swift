@@ -1,5 +1,6 @@
 import QuartetAdministration
 import QuartetBase
+import QuartetEncounters
 import QuartetModel
 import QuartetWire
 import Testing
@@ -77,6 +78,22 @@ struct RestoreCommandTests {
     }
     #expect(warning("england-1", "england-2")?.hasPrefix("only supplier A writes backups") == true)
     #expect(warning("england-1", "wales-1") == nil && warning() == nil)
+  }
+
+  @Test("A restore warns if it keeps a later restriction without the cluster's index keys", arguments: [true, false])
+  func restrictionWithoutKeys(hasOtherKeys: Bool) throws {
+    let label = #"{"system":"http://terminology.hl7.org/CodeSystem/v3-Confidentiality","code":"R"}"#
+    let patient = #"{"resourceType":"Patient","id":"p1","meta":{"security":[\#(label)]}}"#
+    let row = StateRow(
+      revision: Revision(2), ordinal: 0, key: Key("r/Patient/p1"), value: Value(Array(patient.utf8)),
+      createRevision: Revision(1), version: 2)
+    let seal = KeyValue(
+      key: IndexKeys.sealKey, value: Value([1]), createRevision: .zero, modRevision: .zero, version: 1)
+    let protections = LaterProtections(keys: .development)
+    protections.add([row], of: nil, in: .england)
+    _ = try protections.rows { _, range in hasOtherKeys && range.start == seal.key ? [seal] : [] }
+    let isWarned = protections.notes.contains { $0.contains("--index-keys") }
+    #expect(isWarned == hasOtherKeys)
   }
 
   @Test("A time is taken as people type it")

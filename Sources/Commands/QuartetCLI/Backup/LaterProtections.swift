@@ -23,7 +23,7 @@ final class LaterProtections {
   private var merges: [ResourceID: Set<ResourceID>] = [:]
   /// The erased records that the restored state lacks, because they were created after the recovery point.
   private var absent: Set<ResourceID> = []
-  /// A sentence for each protection that was added to the restored state.
+  /// A sentence for each protection that was added to the restored state, and a warning if some may be missing.
   private(set) var notes: [String] = []
   private let keys: IndexKeys
 
@@ -60,11 +60,27 @@ final class LaterProtections {
     return try withoutActuallyEscaping(stored) { stored in
       let patients = RestoredPatients(keys: keys, at: now) { try stored("\($0)", $1) }
       absent = try withMerged(erasures.values).filter { try !patients.contains($0) }
+      let needsKeys: Bool = !restricted.isEmpty || !heldVersions.isEmpty
+      if needsKeys, try !keysFit(stored) {
+        notes.append(
+          "the later restrictions and holds may miss records, because the key file is missing or does not fit: "
+            + "restore again with --index-keys all-keys.json")
+      }
       return try restrictions(in: patients) + holds(besides: stored(Self.system, LegalHoldStore.range), in: patients)
     }
   }
 
   private static let system: String = "system"
+
+  /// Returns true if the keys match each nation's key fingerprint. Related records are found through the index keys, so
+  /// other keys find none, even in a cluster that is not encrypted.
+  private func keysFit(_ stored: RestoreJob.RowReader) throws -> Bool {
+    for nation in Nation.allCases {
+      guard let seal = try stored("\(nation)", KeyRange(only: IndexKeys.sealKey)).first?.value else { continue }
+      if keys.misfit(with: seal, at: IndexKeys.sealKey, of: nation) != nil { return false }
+    }
+    return true
+  }
 
   private func restrictions(in patients: RestoredPatients) throws -> [(keyspace: String, rows: RestoreJob.Rows)] {
     let related: [ResourceID] = try restricted.flatMap { try patients.recordsRelated(onlyTo: $1, of: $0) }

@@ -80,7 +80,8 @@ struct RestoreReport {
     if undone.unreadable > 0 {
       lines.append(
         "\(undone.unreadable) undone requests cannot be decrypted with the key file, so they are listed as 'unreadable'. "
-          + "They may include ambulance requests. If a data key is missing, add it and restore again")
+          + "They may include ambulance requests, and restrictions or erasures, which are then not kept. "
+          + "Restore again with --index-keys all-keys.json, which also has the retired data keys")
     }
     if let time = requestedTime, sourcesEnd(before: time) {
       lines.append("the sources end before \(UTCText.time(time)), so all their data is restored")
