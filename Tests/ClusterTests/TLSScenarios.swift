@@ -1,9 +1,11 @@
+import QuartetAdministration
 import QuartetBase
 import QuartetClient
 import QuartetEncounters
 import QuartetJSON
 import QuartetModel
 import QuartetNetwork
+import QuartetOperating
 import QuartetTestSupport
 import QuartetWire
 import Synchronization
@@ -235,11 +237,17 @@ extension ClusterScenarios {
     }
 
     /// A supplier's CA can be revoked and reinstated. Revoking the caller's own CA, or the CAs of a majority, is
-    /// refused.
+    /// refused, also if two concurrent revocations make up that majority.
     private func revokedAuthority(_ lab: LabCluster, _ pki: LabCertificates) async throws {
       func revoke(_ name: String, _ more: String...) async throws -> LabCluster.CommandResult {
         try await lab.quartet(words: ["cert", "revoke", pki.files(name).certificate, "--reason", "a drill"] + more)
       }
+      // Another administrator's revocation of supplier C passes its check now, and is written only after B's.
+      let editor = try await ControlEditor(lab.client)
+      let keyOfC: Digest = try Certificate.all(in: pki.files("c").certificate)[0].keyHash
+      let check = RevocationCheck(Revocations(keys: [keyOfC]), kind: nil, caller: try TLSCredentials(pki.person))
+      let verdict = try await check.checkQuorumRemains(
+        in: ClusterFile(nodes: []), revoked: editor.rows.revocations, lab.client)
       try await lab.whileWriting {
         let done = try await revoke("b", "--json")
         try #require(done.code == 0, "\(done.errors)")
@@ -266,6 +274,16 @@ extension ClusterScenarios {
         let refused = try await revoke(name)
         #expect(refused.code == 2 && refused.errors.contains(code), "\(name): \(refused.errors)")
       }
+      let late: ControlRows.Change = .revoked(keyOfC, RevokedRow(name: "c", by: "", at: "", reason: "a drill"))
+      let code: String = try await eventually("the late revocation has an outcome") { () -> String? in
+        do {
+          _ = try await editor.write([late] + verdict.conditions)
+          return "applied"
+        } catch {
+          return (error as? OperatingError)?.code
+        }
+      }
+      try #require(code == "conflict")
       #expect(try await lab.quartet("cert", "revoke", pki.files("b").certificate, "--undo").code == 0)
       try await lab.untilCaughtUp()
     }

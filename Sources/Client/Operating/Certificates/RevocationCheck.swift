@@ -1,4 +1,4 @@
-import QuartetAdministration
+package import QuartetAdministration
 package import QuartetBase
 package import QuartetClient
 package import QuartetNetwork
@@ -10,6 +10,15 @@ import QuartetWire
 /// To undo one, an administrator must still be accepted and the cluster must still have a quorum. So a revocation may
 /// neither lock out the caller nor exclude too many voters.
 package struct RevocationCheck {
+  package struct Verdict: Sendable {
+    /// The nodes whose certificate chain the revocation covers.
+    package let excludedNodes: [String]
+    /// Preconditions to write with the revocation: that nobody has revoked the caller, or a node that the check counted
+    /// towards the quorum, in the meantime. Two concurrent revocations could otherwise each pass the check, and
+    /// together lock out all administrators or a majority.
+    package let conditions: [ControlRows.Change]
+  }
+
   /// The keys and names that are about to be revoked.
   let added: Revocations
   /// The kind of principal being revoked. Nil for an authority, and for a key that was given by its hash.
@@ -36,16 +45,17 @@ package struct RevocationCheck {
     }
   }
 
-  /// Returns the nodes whose certificate chain the revocation covers. Throws if a keyspace would be left without a
-  /// quorum.
-  package func excludedNodes(of cluster: ClusterFile, revoked: Revocations, _ client: QuartetClient) async throws
-    -> [String]
+  /// Throws if a keyspace would be left without a quorum.
+  package func checkQuorumRemains(in cluster: ClusterFile, revoked: Revocations, _ client: QuartetClient) async throws
+    -> Verdict
   {
+    let callerRows: [ControlKey] = caller.context.chain.map { ControlKey.revoked($0.keyHash) }
     let isOfClient = kind == .service || kind == .person
     // A machine that is down must not delay the revocation of a stolen key for long.
     let nodes = try await TLSProbe.nodes(of: cluster, client, as: caller, within: .seconds(isOfClient ? 1 : 5))
     var out: Set<String> = []
     var staying: [String: ClusterMap.Node] = [:]
+    var nodeRows: [ControlKey] = []
     for (address, node) in nodes where node.revocation(among: revoked) == nil {
       let name: String = node.name.name
       guard node.revocation(among: added) == nil else {
@@ -54,10 +64,14 @@ package struct RevocationCheck {
       }
       staying[name] = ClusterMap.Node(
         name: name, nation: "", supplier: node.name.supplier, client: "\(address)", peer: "", http: "")
+      nodeRows.append(.revokedName(node.name.principal))
+      for hash in [node.keyHash] + node.authorityHashes { nodeRows.append(.revoked(hash)) }
     }
     // Skip the quorum check only if the certificate is known to be a client's and no probed node is affected. For other
     // certificates an empty `out` is not enough, because the key may belong to a node that did not answer the probe.
-    if out.isEmpty, isOfClient { return [] }
+    if out.isEmpty, isOfClient {
+      return Verdict(excludedNodes: [], conditions: callerRows.map { ControlRows.Change.unchanged($0) })
+    }
     var statuses: [NodeStatus] = []
     let own = try await client.cluster().cluster
     for node in staying.values {
@@ -70,7 +84,8 @@ package struct RevocationCheck {
         "nothing was revoked: \(taken)\(loss). "
           + "First issue new certificates to the affected nodes, or restart the nodes that are down")
     }
-    return out.sorted()
+    let conditions: [ControlRows.Change] = (callerRows + nodeRows).map { .unchanged($0) }
+    return Verdict(excludedNodes: out.sorted(), conditions: conditions)
   }
 
   /// Describes a keyspace that would lack a quorum with only the `staying` nodes, or returns nil if there is none.

@@ -50,15 +50,18 @@ enum RevokeByNameCommand {
       let old = editor.rows.revokedNames[name]
       let row = try revocation(replacing: old)
       var out: [String] = []
+      var conditions: [ControlRows.Change] = []
       if row != nil {
         let check = RevocationCheck(
           Revocations(names: [name.description: Set(row?.accepted ?? [])]), kind: name.kind, caller: caller)
         try check.checkCallerKeepsAccess()
-        out = try await check.excludedNodes(of: cluster, revoked: editor.rows.revocations, client)
+        let verdict = try await check.checkQuorumRemains(in: cluster, revoked: editor.rows.revocations, client)
+        out = verdict.excludedNodes
+        conditions = verdict.conditions
       }
       if row != old {
         let change: ControlRows.Change = row.map { .revokedName(name, $0) } ?? .deletion(.revokedName(name))
-        let revision = try await editor.write([change], as: caller.name.principal)
+        let revision = try await editor.write([change] + conditions, as: caller.name.principal)
         if out.isEmpty { await invocation.warnOfNodesBehind(revision, editor) }
       }
       if successor != nil, row != nil {

@@ -85,11 +85,8 @@ enum RevokeCommands {
       guard before.revoked[hash] == nil else {
         return report(hash, "\(name) was already revoked", false, [], invocation)
       }
-      let out = try await check.excludedNodes(of: cluster, revoked: before.revocations, client)
-      // Commit the revocation only if the caller's own certificate chain has not been revoked in the meantime.
-      // Otherwise two administrators could revoke each other at the same time, and both be locked out.
-      let own = check.caller.context.chain.map { ControlRows.Change.unchanged(.revoked($0.keyHash)) }
-      _ = try await editor.write([.revoked(hash, row)] + own, as: check.caller.name.principal)
+      let verdict = try await check.checkQuorumRemains(in: cluster, revoked: before.revocations, client)
+      _ = try await editor.write([.revoked(hash, row)] + verdict.conditions, as: check.caller.name.principal)
       if let holder = certificate?.name?.principal, holder.kind != .node, before.revokedNames[holder] == nil {
         invocation.console.say(
           "Only this key is refused. To refuse every certificate of \(holder), "
@@ -103,7 +100,7 @@ enum RevokeCommands {
               + "If you did not intend that, repeat this command with --undo")
         }
       }
-      return report(hash, "\(name) is revoked", true, out, invocation)
+      return report(hash, "\(name) is revoked", true, verdict.excludedNodes, invocation)
     }
   }
 
