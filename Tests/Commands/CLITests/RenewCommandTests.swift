@@ -2,6 +2,7 @@ import QuartetAdministration
 import QuartetBase
 import QuartetModel
 import QuartetNetwork
+import QuartetOperating
 import QuartetSystem
 import QuartetTestSupport
 import Testing
@@ -94,6 +95,23 @@ import Testing
     ])
     let plan = try RenewalPlan([CertificateFolder("\(pki)/a", stem: "authority")], people: [], rows: rows)
     #expect(plan.items.filter { $0.action != .exclude("it is revoked") }.map(\.name.name) == ["two"])
+  }
+
+  @Test("Offline, a holder that the master rules revoke is skipped, and damaged rules stop no renewal")
+  func offlineRevocations() async throws {
+    let node = ClusterFile.Node(
+      name: "wales-1", nation: "wales", supplier: "A", pid: 0, client: "127.0.0.1:1", peer: "127.0.0.1:2",
+      http: "127.0.0.1:3")
+    try LocalFiles.replace("\(pki)/cluster.json", with: ClusterFile(nodes: [node]).bytes)
+    let key: Digest = try certificate("one/service").keyHash
+    let rules = try ApprovedRules().applying([.revoked(key, RevokedRow(name: "one", by: "", at: "", reason: ""))])
+    try LocalFiles.replace("\(pki)/cluster.rules.json", with: rules.bytes)
+    #expect(try await cert("renew @/a --offline --cluster @/cluster.json").contains("it is revoked"))
+    #expect(try daysLeft("one/service") == 35 && daysLeft("two/service") >= 90)
+
+    try LocalFiles.replace("\(pki)/cluster.rules.json", with: Array("damaged".utf8))
+    #expect(try await cert("renew @/a --offline --cluster @/cluster.json").contains("are not skipped"))
+    #expect(try daysLeft("one/service") >= 90)
   }
 
   @Test("A short life that somebody chose is not extended, but one that the authority cut short is")

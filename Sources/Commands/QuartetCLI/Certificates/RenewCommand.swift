@@ -21,7 +21,7 @@ enum RenewCommand {
       OptionSpec("--person", "NAMES", "Also renew these people, comma-separated."),
       OptionSpec("--plan", nil, "Only show what would be renewed."),
       OptionSpec("--yes", nil, "Do not ask for confirmation."),
-      OptionSpec("--offline", nil, "Do not ask the cluster who is revoked. A renewal does not undo a revocation."),
+      OptionSpec("--offline", nil, "Take who is revoked or isolated from the master rules, if any, not the cluster."),
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [
@@ -37,7 +37,7 @@ enum RenewCommand {
     guard !directories.isEmpty else { throw CommandFailure.usage("name the directory of an authority, such as pki/a") }
     let authorities = directories.map { CertificateFolder($0, stem: "authority") }
     let people = (invocation.text("--person") ?? "").split(separator: ",").map { Invocation.principalText(String($0)) }
-    let rows = invocation.has("--offline") ? ControlRows() : try await controlRows(for: authorities, invocation)
+    let rows = invocation.has("--offline") ? localRows(invocation) : try await controlRows(for: authorities, invocation)
     let plan = try RenewalPlan(authorities, people: people, rows: rows)
 
     let console = invocation.console
@@ -101,6 +101,18 @@ enum RenewCommand {
     } catch {
       invocation.console.say("Nothing was renewed. \(advice).")
       throw error
+    }
+  }
+
+  /// Reads the revocations and isolations in the master rules. Clients do not learn of revocations, so a renewal would
+  /// prolong a stolen key's use against them. A missing or damaged file must not stop the renewal of expired nodes.
+  private static func localRows(_ invocation: Invocation) -> ControlRows {
+    guard let master = try? invocation.masterRules() else { return ControlRows() }
+    do {
+      return try MasterRules.read(master.path).metadata
+    } catch {
+      invocation.console.warn("revoked and isolated holders are not skipped: \(error.message)")
+      return ControlRows()
     }
   }
 
