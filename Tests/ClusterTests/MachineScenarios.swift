@@ -265,6 +265,8 @@ extension ClusterScenarios {
       try await machines.shell("! \(stolen) || exit 1")
       #expect(try await machines.untilStatus()["nodes"]?.array?.count == 5)
       try await machines.manual("Issue new keys", of: "RECOVERY")
+      let tooEarly = try await machines.shell("quartet-deploy prepare wales-1 2>&1 || echo \"exit code $?\"")
+      #expect(tooEarly.contains("Reinstall its machine") && tooEarly.hasSuffix("exit code 77\n"), "\(tooEarly)")
       for name in own {
         try await machines.shell("ssh \(name) systemctl kill quartet; rm -r \(name)")
         try await machines.manual("Prepare a machine", node: name)
