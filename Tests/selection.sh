@@ -43,3 +43,34 @@ slow_tests=(
   'SyntheticTests\.PublishedCodeTests/delay'
   'SyntheticTests\.VolumeTests/(shares|numbers)\('
 )
+
+# The tests to which the long parts give fresh seeds, each with the least number of seeds that it gets.
+seeded_systems=(
+  'SmokeTests/smoke 20'
+  'SmokeTests/members 4'
+  'SmokeTests/watches 4'
+  'SmokeTests/encounters 2'
+  'DiskTests/smoke 2'
+  'FailoverTimeTests/ 10'
+  'SimulatorTests\.OverloadTests/ 2'
+  'RandomWalkTests/walks 20'
+  'RestartWalkTests/walks 20'
+  'CostlyTransactionTests/seeded 50'
+  'TransferSeedTests/appliesOnce 20'
+  'ProviderTokenTests/mutations 2000'
+  'FHIRTests\.RepairTests/samples 500'
+  'EncountersTests\.SeedTests/seeds 20'
+  'NightShiftTests/shifts 1'
+  'ArchiveDamageSeedTests/seeds 5'
+  'OddRowSeedTests/oddRows 1'
+  'FamilyTests/families 3'
+  'CLITests\.ParityTests/parity 20'
+  'OperationParityTests/walks 10'
+  'NothingDroppedTests/statements 5'
+  'FailedReadTests/queries 1'
+  'ThreeInterfaceTests/reservedRows 1'
+)
+seeded_contract=('ContractTests/failedReads 5' 'ContractTests/properties 50')
+seeded_storage=('CompletedAnswerTests/seeded 10' 'SealedDamageTests/(entries|pages) 1' 'TableScanTests/concurrent 50')
+seeded_restores=('MishandledStorageTests/mishandled 30' 'RestoreSequenceTests/sequences 10')
+seeded_tests=("${seeded_systems[@]}" "${seeded_contract[@]}" "${seeded_storage[@]}" "${seeded_restores[@]}")

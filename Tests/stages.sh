@@ -10,6 +10,7 @@ touch "$records"/{stages,results,others}
 export QUARTET_TEST_TIMES=$records/others
 [ -t 1 ] || export NO_COLOR=1
 stage_name=
+build_seconds=0
 # The process of each function that runs in the background.
 declare -A background=()
 
@@ -21,6 +22,12 @@ stage() {
   printf '\n== %s\n' "$stage_name"
   "$@"
   end_stage ''
+}
+
+# Runs a stage whose time does not count against a long part's share.
+build_stage() {
+  stage "$@"
+  build_seconds=$((build_seconds + SECONDS - stage_start))
 }
 
 end_stage() {

@@ -1,5 +1,8 @@
 # Sourced by the scripts that build Quartet. It installs the system libraries that they need, and the tools that they name.
 
+# The tools that the Swift tests need.
+test_tools=(sqlite3 openssl curl patch jq python3 xz:xz-utils)
+
 # The tools that Tests/EndToEnd/Machines, cluster/package and cluster/deploy need.
 machine_tools=(
   ip:iproute2 nft:nftables vde_switch:vde-switch wirefilter:vde-wirefilter dpkg-shlibdeps:dpkg-dev curl jq openssl

@@ -28,7 +28,10 @@ jobs:
   long:
     needs: parts
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 240
+    env:
+      # Each part has a machine to itself, so those with seeds can draw more of them.
+      QUARTET_LONG_MINUTES: 120
     strategy:
       fail-fast: false
       matrix:

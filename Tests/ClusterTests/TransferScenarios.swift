@@ -100,7 +100,7 @@ private func transferMoney(through stores: [any KeyValueStore], transfers: Int, 
 
 @Suite("Transfers by closures, in memory", .hangLimit)
 struct TransferSeedTests {
-  @Test(arguments: (0..<(LongRun.isOn ? 300 : 10)).map { LongRun.isOn ? UInt64.random(in: 0..<1 << 32) : UInt64($0) })
+  @Test(arguments: ChosenSeeds.or(0..<10))
   func appliesOnce(seed: UInt64) async throws {
     try await transferMoney(through: Array(repeating: MemoryKeyspace("wales"), count: 4), transfers: 20, seed: seed)
   }

@@ -1,4 +1,3 @@
-import Glibc
 import QuartetBase
 import QuartetClient
 import QuartetIdentifiers
@@ -6,6 +5,7 @@ import QuartetImport
 import QuartetJSON
 import QuartetModel
 import QuartetSimulator
+import QuartetTestSupport
 import QuartetTesting
 import QuartetWire
 import Testing
@@ -15,13 +15,7 @@ import Testing
 
 @Suite("Odd values under every prefix that a built-in role may write")
 struct OddRowSeedTests {
-  private static let seeds: ClosedRange<UInt64> = {
-    if let seed = getenv("QUARTET_SEED").flatMap({ UInt64(String(cString: $0)) }) { return seed...seed }
-    let isLong = getenv("QUARTET_LONG").map { String(cString: $0) } == "1"
-    return 1...(isLong ? 40 : 2)
-  }()
-
-  @Test("No program crashes, every list answers, and no waiting task is hidden", arguments: seeds)
+  @Test("No program crashes, every list answers, and no waiting task is hidden", arguments: ChosenSeeds.or(1...2))
   func oddRows(seed: UInt64) async throws {
     let trial = Trial(seed: seed)
     try await trial.work(wishes: 50)

@@ -96,9 +96,8 @@ final class ThreeInterfaceTests {
     }
   }
 
-  @Test("No patient's row changes, and no other write is refused")
-  func reservedRows() async throws {
-    let seed: UInt64 = LongRun.isOn ? .random(in: 0..<1 << 32) : 1
+  @Test("No patient's row changes, and no other write is refused", arguments: ChosenSeeds.or([1]))
+  func reservedRows(seed: UInt64) async throws {
     var random = SplitMix64(seed: seed)
     let prefixes = ReservedPrefixes.all
     for prefix in prefixes { try await wales.put(prefix + "1", "a record", options: .init(includingReserved: true)) }
@@ -106,7 +105,7 @@ final class ThreeInterfaceTests {
     // The bytes before and after "/" are "." and "0".
     let keys = prefixes.flatMap { prefix in ["", ".", "/", "/1", "/~", "0", "x/1"].map { prefix.dropLast() + $0 } }
       .map { String($0) }.sorted { Key($0) < Key($1) }
-    for _ in 0..<(LongRun.isOn ? 40 : 10) {
+    for _ in 0..<10 {
       for interface in Interface.allCases {
         for kind in Kind.allCases {
           let place = random.below(keys.count - 3)

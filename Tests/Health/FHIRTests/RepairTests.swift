@@ -51,7 +51,7 @@ struct RepairTests {
       .filter { ResourceValidator().validate($0).isValid && $0.serialized().count < 4_000 }
     try #require(resources.count > 20)
     for resource in resources { #expect(ResourceRepair(resource).resource == resource) }
-    for seed: UInt64 in 1...(LongRun.isOn ? 20_000 : 500) {
+    for seed in ChosenSeeds.or(1...500) {
       var random = SplitMix64(seed: seed)
       let given = damaged(resources[random.below(resources.count)], odds: 2 + random.below(10), &random)
       let repaired = ResourceRepair(given).resource

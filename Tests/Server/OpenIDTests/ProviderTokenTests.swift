@@ -24,13 +24,14 @@ struct ProviderTokenTests {
     let fixture = try Fixture()
     let originals = try [fixture.token(), fixture.token("RS256"), fixture.session(by: fixture.server())]
     var refusals: Set<String> = []
-    for seed in 0..<UInt64(LongRun.isOn ? 40_000 : 2_000) {
+    for seed in ChosenSeeds.or(0..<2_000) {
       var random = SplitMix64(seed: seed)
       let token = try mutated(originals, &random)
       guard !originals.contains(token) else { continue }
       let refusal = #expect(throws: TokenRefusal.self, "seed \(seed)") { try fixture.signIn(token) }
       if let refusal { refusals.insert("\(refusal)") }
     }
+    guard !ChosenSeeds.exist else { return }
     #expect(refusals.isSuperset(of: ["malformed", "algorithm", "issuer", "unknownKey", "signature"]))
   }
 

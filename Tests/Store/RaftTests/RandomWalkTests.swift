@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Random walks")
 struct RandomWalkTests {
-  static let seeds: UInt64 = LongRun.isOn ? 250 : 40
+  static let seeds: UInt64 = 40
 
   @Test(
     "No law breaks under loss, repetition, reordering, crashes, drift and changes of membership, and peace brings agreement"
@@ -15,9 +15,8 @@ struct RandomWalkTests {
     var seen: [String: Int] = [:]
     var reads = 0
     var commits: UInt64 = 0
-    // `WALK=17` repeats one seed, `WALKS=5000` goes further than usual.
-    let count = TextFiles.number("WALKS") ?? Self.seeds
-    for seed in TextFiles.number("WALK").map({ $0...$0 }) ?? 1...count {
+    let count = Self.seeds
+    for seed in ChosenSeeds.or(1...count) {
       var walk = RandomWalk(seed: seed)
       walk.run(steps: 5_000)
       let unrest = walk.damages ? nil : walk.heal()
@@ -28,6 +27,7 @@ struct RandomWalkTests {
       if let unrest { failures.append("seed \(seed): \(unrest)") }
     }
     #expect(failures.isEmpty, "\(failures.prefix(20))")
+    guard !ChosenSeeds.exist else { return }
     // A walk that never gets anywhere would prove nothing.
     #expect(reads > Int(count) * 10, "\(reads) reads were answered")
     let rare = ["joint entry", "truncated", "snapshot", "transfer succeeded", "resumedVoting", "load", "by lease"]

@@ -3,12 +3,11 @@ import Testing
 
 @Suite("Walks with older copies of disks")
 struct RestartWalkTests {
-  /// `WALK=17` repeats one seed.
   @Test(
     "Nothing committed is missing and no term has two leaders while at most n - q voters are hit",
     arguments: [3, 4, 5, 7])
   func walks(voters: Int) {
-    let seeds = TextFiles.number("WALK").map { $0...$0 } ?? 1...(LongRun.isOn ? 750 : 50)
+    let seeds = ChosenSeeds.or(1...50)
     var failures: [String] = []
     var rejoined = 0
     for seed in seeds {
@@ -19,6 +18,7 @@ struct RestartWalkTests {
       for text in walk.broken { failures.append("seed \(seed): \(text)") }
     }
     #expect(failures.isEmpty, "\(failures.prefix(10))")
+    guard !ChosenSeeds.exist else { return }
     // The test would prove nothing unless rolled-back voters actually rejoin.
     #expect(rejoined >= seeds.count / 2, "\(rejoined) copies caught up")
   }

@@ -15,6 +15,5 @@ enum TextFiles {
     (try? LocalFiles.replace(path, with: Array(text.utf8))) != nil
   }
 
-  static func number(_ variable: String) -> UInt64? { getenv(variable).flatMap { UInt64(String(cString: $0)) } }
   static func isSet(_ variable: String) -> Bool { getenv(variable) != nil }
 }

@@ -12,7 +12,7 @@ import Testing
 
 @Suite struct LargeRepositoryTests {
   private static let stepsPerDay = 8_640
-  private static let isLong = getenv("QUARTET_LONG") != nil
+  private static let isLong = LongRun.isOn
   private static let nations = Array(RestoreJob.keyspaces.dropLast())
 
   /// Every nation changes in each ten seconds. The writers restart weekly, and begin new series after 30 days.

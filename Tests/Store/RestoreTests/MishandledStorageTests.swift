@@ -1,4 +1,3 @@
-import Glibc
 import QuartetBackup
 import QuartetBase
 import QuartetModel
@@ -11,7 +10,7 @@ import Testing
 
 @Suite("Whatever happens to the storage, a restore gives the newest whole state or says why not")
 struct MishandledStorageTests {
-  private static let seeds: [UInt64] = Array(1...(getenv("QUARTET_LONG") == nil ? 30 : 1_000))
+  private static let seeds: [UInt64] = ChosenSeeds.or(1...30)
 
   @Test("Storage is wiped, replaced, split, merged, copied over itself, thinned and cut, with wrong clocks")
   func mishandled() throws {
@@ -22,6 +21,7 @@ struct MishandledStorageTests {
       try run.gather()
       if try run.check() { restored += 1 }
     }
+    guard !ChosenSeeds.exist else { return }
     #expect(restored > Self.seeds.count / 2 && restored < Self.seeds.count, "both outcomes must be met: \(restored)")
   }
 

@@ -1,4 +1,3 @@
-import Glibc
 import QuartetAdministration
 import QuartetBackup
 import QuartetBase
@@ -6,17 +5,13 @@ import QuartetModel
 import QuartetRestore
 import QuartetRights
 import QuartetStorage
+import QuartetTestSupport
 import Testing
 
 @Suite("A sequence of restores loses no request, no revocation and no revision")
 struct RestoreSequenceTests {
-  /// `RESTORE_SEEDS=FIRST..LAST` chooses the seeds.
-  private static var seeds: [UInt64] {
-    let bounds = getenv("RESTORE_SEEDS").map { String(cString: $0).split(separator: ".").compactMap { UInt64($0) } }
-    if let first = bounds?.first, let last = bounds?.last { return Array(first...last) }
-    // In seed 164, only a compaction's record shows that the recovery point is not compacted.
-    return getenv("QUARTET_LONG") == nil ? Array(1...8) + [164] : Array(1...500)
-  }
+  /// In seed 164, only a compaction's record shows that the recovery point is not compacted.
+  private static let seeds: [UInt64] = ChosenSeeds.or([1, 2, 3, 4, 5, 6, 7, 8, 164])
 
   @Test("Up to four restores, of any earlier cluster, to any point, with some clusters left out")
   func sequences() throws {
@@ -26,6 +21,7 @@ struct RestoreSequenceTests {
       for _ in 0..<(seed.isMultiple(of: 3) ? 1 + run.pick(4) : 4) { try run.restore() }
       undoneInLaterClusters += run.undoneInLaterClusters
     }
+    guard !ChosenSeeds.exist else { return }
     #expect(undoneInLaterClusters >= Self.seeds.count - 1, "the seeds must reach later clusters")
   }
 

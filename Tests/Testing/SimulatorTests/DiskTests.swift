@@ -17,6 +17,7 @@ import Testing
       guard let violation = report.violation else { continue }
       Issue.record("seed \(report.seed): \(violation)\nreplay: \(Seeds.replay(report.seed)) --profile disk")
     }
+    guard !ChosenSeeds.exist else { return }
     // What few seeds are sure to meet; the long run meets all.
     let sure: Set<FaultKind> = [
       .killed, .writeInterrupted, .unsyncedLost, .tornWrite, .reorderedWrites, .bitRot, .helix, .hungDisk, .failedSync,

@@ -8,7 +8,7 @@ import Testing
 /// The recovery times of GUARANTEES.md. Virtual time makes them the same on every machine.
 @Suite("Writes resume in time")
 struct FailoverTimeTests {
-  private static let seeds: ClosedRange<UInt64> = 1...(LongRun.isOn ? 200 : 10)
+  private static let seeds: [UInt64] = ChosenSeeds.or(1...10)
 
   /// Returns, in ascending order, the longest write pause of each keyspace that the failed nodes led.
   private func pauses(ofSupplier: Bool = true, after fault: @escaping @Sendable (World, [Int]) -> Void) async throws

@@ -6,9 +6,10 @@ import Testing
 struct OverloadTests {
   /// The last three cover ranged writes beside a flood of reads, cheap writes among costly ones, and a first burst.
   private static let keptSeeds: [UInt64] = [246_880_835, 1, 2_436_982_383, 854_946_728, 2_958_377_891]
-  private static let seeds: [UInt64] = LongRun.isOn ? (0..<30).map { _ in .random(in: 0..<1 << 32) } : keptSeeds
 
-  @Test("A light caller is served and keeps its lease, and heavy callers still get work done", arguments: seeds)
+  @Test(
+    "A light caller is served and keeps its lease, and heavy callers still get work done",
+    arguments: ChosenSeeds.or(keptSeeds))
   func fairness(seed: UInt64) throws {
     let run = try OverloadRun(seed: seed)
     let load = [3, 10, 50][Int(seed % 3)]
@@ -27,7 +28,7 @@ struct OverloadTests {
   /// In the further seeds, each write takes a second to cross the link.
   @Test(
     "At twice a link's capacity, the writes that are answered in time use four fifths of it",
-    arguments: seeds + [3_790_126_955, 2_920_144_853, 4_265_722_255, 558_024_936])
+    arguments: ChosenSeeds.or(keptSeeds + [3_790_126_955, 2_920_144_853, 4_265_722_255, 558_024_936]))
   func slowLink(seed: UInt64) throws {
     // The simulator's shortest sessions would expire while one write crosses the link.
     let run = try OverloadRun(seed: seed, sessionTimeToLive: .seconds(3_600))

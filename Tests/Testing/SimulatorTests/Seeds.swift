@@ -12,7 +12,7 @@ enum Seeds {
     #if DEBUG
       return 4
     #else
-      return isLong ? 300 : 48
+      return 48
     #endif
   }
 
@@ -32,7 +32,7 @@ enum Seeds {
   static func smoke(_ profile: SimulationProfile, first count: UInt64) -> [SimulationOptions] {
     let kept = TextFile.lines("Seeds.txt").filter { $0.first == profile.rawValue }.compactMap { UInt64($0[1]) }
     let regressions = kept.filter { $0 > count }.suffix(isLong || profile == .members ? .max : Int(count + 3) / 4)
-    return (Array(1...count) + regressions).map { SimulationOptions(seed: $0, profile: profile) }
+    return ChosenSeeds.or(Array(1...count) + regressions).map { SimulationOptions(seed: $0, profile: profile) }
   }
 
   static func replay(_ seed: UInt64) -> String { "quartet simulate --seed \(seed) --trace" }

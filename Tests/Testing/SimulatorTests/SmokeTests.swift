@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetSimulator
+import QuartetTestSupport
 import Testing
 
 @Suite struct SmokeTests {
@@ -11,6 +12,7 @@ import Testing
       Issue.record("seed \(report.seed): \(violation)\nreplay: \(Seeds.replay(report.seed))")
     }
     tell(reports)
+    guard !ChosenSeeds.exist else { return }
     expectEveryFault(reports)
     // A world in which hardly anything is written proves hardly anything.
     let idle = reports.filter { $0.acknowledgedWrites < 3 }
@@ -25,6 +27,7 @@ import Testing
       Issue.record("seed \(report.seed): \(violation)\nreplay: \(Seeds.replay(report.seed)) --profile encounters")
     }
     tell(reports)
+    guard !ChosenSeeds.exist else { return }
     #expect(reports.allSatisfy { $0.acknowledgedWrites >= 20 })
   }
 
@@ -35,6 +38,7 @@ import Testing
       guard let violation = report.violation else { continue }
       Issue.record("seed \(report.seed): \(violation)\nreplay: \(Seeds.replay(report.seed)) --profile members")
     }
+    guard !ChosenSeeds.exist else { return }
     let kinds: [FaultKind] = [
       .memberReplaced, .memberRemoved, .changeChanged, .changeInterrupted, .oldDiskStarted, .homeRulesChanged,
       .ruledNationCut,

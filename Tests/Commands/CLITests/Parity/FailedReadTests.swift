@@ -22,12 +22,13 @@ struct FailedReadTests {
   @Test("Every public query and every FHIR route, on the records of seeded walks")
   func queries() async throws {
     var tried: Set<String> = []
-    for seed in ParitySeeds.range(usually: 1...2) {
+    for seed in ChosenSeeds.or(1...2) {
       var trial = try await FailedReadTrial(seed: seed)
       try await trial.tryQueries()
       try await trial.tryRoutes()
       tried.formUnion(trial.tried)
     }
+    guard !ChosenSeeds.exist else { return }
     let declared = try Self.publicFunctions(under: ProjectFiles.root + "/Sources/Health/Encounters")
     #expect(declared.count > 40)
     #expect(declared.subtracting(tried).subtracting(Self.others) == [], "give these queries a trial")

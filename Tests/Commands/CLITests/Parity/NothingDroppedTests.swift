@@ -14,12 +14,13 @@ struct NothingDroppedTests {
   @Test("Seeded statements of several sources, between amendments and outages")
   func statements() async throws {
     var accepted: Set<StatementRun.Way> = []
-    for seed in ParitySeeds.range(usually: 1...16) {
+    for seed in ChosenSeeds.or(1...16) {
       var run = try await StatementRun(seed: seed)
       for _ in 1...25 { try await run.step() }
       #expect(try await run.shelf.store.check().faults.filter { !$0.isNote } == [], "seed \(seed)")
       accepted.formUnion(run.accepted)
     }
+    guard !ChosenSeeds.exist else { return }
     #expect(accepted == Set(StatementRun.Way.allCases))
   }
 }

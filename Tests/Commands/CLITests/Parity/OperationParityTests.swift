@@ -9,7 +9,7 @@ import Testing
 @testable import QuartetServe
 @testable import QuartetServerSupport
 
-/// Three clusters get the same requests, each through one interface. `PARITY_SEEDS=FIRST..LAST` draws other walks.
+/// Three clusters get the same requests, each through one interface.
 @Suite("Every operation gives the same result or refusal through Swift, FHIR and the command line")
 struct OperationParityTests {
   private enum Answer: Equatable {
@@ -26,7 +26,8 @@ struct OperationParityTests {
   @Test("Seeded walks through all operations")
   func walks() async throws {
     var succeeded: Set<String> = []
-    for seed in ParitySeeds.range(usually: 1...36) { succeeded.formUnion(try await walk(seed)) }
+    for seed in ChosenSeeds.or(1...36) { succeeded.formUnion(try await walk(seed)) }
+    guard !ChosenSeeds.exist else { return }
     #expect(Set(FHIROperation.all.map(\.name)).subtracting(succeeded) == [])
   }
 

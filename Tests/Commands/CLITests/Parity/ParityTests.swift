@@ -8,7 +8,6 @@ import Testing
 
 @testable import QuartetServerSupport
 
-/// `PARITY_SEEDS=FIRST..LAST` draws other facts than the usual ones.
 @Suite("Every entrance that accepts a resource stores, shows and warns of the same")
 struct ParityTests {
   private struct Outcome: Equatable {
@@ -20,7 +19,7 @@ struct ParityTests {
   func parity() async throws {
     var accepted: Set<Entrance> = []
     let ids = try await ParityCluster()
-    for seed in ParitySeeds.range(usually: 1...60) {
+    for seed in ChosenSeeds.or(1...60) {
       let fact = SloppyFact(seed: seed, patient: ids.patient, call: ids.call)
       var first: (entrance: Entrance, outcome: Outcome)?
       // The manual's table of differences has a row for what an operation takes from its arguments.
@@ -35,6 +34,7 @@ struct ParityTests {
         first = first ?? (entrance, outcome)
       }
     }
+    guard !ChosenSeeds.exist else { return }
     #expect(accepted == Set(Entrance.allCases))
   }
 

@@ -90,7 +90,7 @@ private struct Families {
 @Suite struct FamilyTests {
   @Test(
     "Each resource is in exactly one person's record, the right one, or is named; and the export imports whole",
-    arguments: 1...(LongRun.isOn ? 100 : 10) as ClosedRange<UInt64>)
+    arguments: ChosenSeeds.or(1...10))
   func families(seed: UInt64) async throws {
     var families = Families(random: SplitMix64(seed: seed))
     for step in 0..<40 { try await families.step(step) }

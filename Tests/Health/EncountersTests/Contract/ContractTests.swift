@@ -1,19 +1,10 @@
-import Glibc
 import QuartetSystem
 import QuartetTestSupport
 import Testing
 
-/// `CONTRACT_SEEDS=FIRST..LAST` plays other shifts than the usual ones.
 @Suite("The clinical contract holds after every step of a shift")
 struct ContractTests {
   private static let length = 60
-
-  private static var chosenSeeds: ClosedRange<UInt64>? {
-    let ends = (getenv("CONTRACT_SEEDS").map { String(cString: $0) } ?? "").split(separator: "..").compactMap {
-      UInt64($0)
-    }
-    return ends.count == 2 ? ends[0]...ends[1] : nil
-  }
 
   /// The names of the public operations, from the sources.
   private func publicOperations(under path: String) throws -> [String] {
@@ -52,7 +43,7 @@ struct ContractTests {
   @Test("A failed read leaves an answer the same, makes it an error, or is named in it")
   func failedReads() async throws {
     var trials = 0
-    for seed in Self.chosenSeeds ?? 1...3 {
+    for seed in ChosenSeeds.or(1...3) {
       let shift = ContractShift()
       shift.failedReads = FailedReads(seed: seed)
       do { try await shift.run(ContractMove.shift(seed: seed, length: 30)) } catch let fault as ContractShift.Violation
@@ -67,7 +58,7 @@ struct ContractTests {
   @Test("The properties hold, and the shifts carry out every public operation")
   func properties() async throws {
     var performed: Set<String> = []
-    for seed in Self.chosenSeeds ?? 1...20 {
+    for seed in ChosenSeeds.or(1...20) {
       let (shift, moves) = (ContractShift(), ContractMove.shift(seed: seed, length: Self.length))
       do { try await shift.run(moves) } catch let first as ContractShift.Violation {
         let (log, violation) = await ContractShift.shrink(moves, failing: first)
@@ -76,7 +67,7 @@ struct ContractTests {
       }
       performed.formUnion(shift.performed)
     }
-    guard Self.chosenSeeds == nil else { return }
+    guard !ChosenSeeds.exist else { return }
     let operations = try publicOperations(under: ProjectFiles.root + "/Sources/Health/Encounters")
     #expect(operations.count > 40)
     #expect(operations.filter { !performed.contains($0) } == [], "give these operations a move")

@@ -1,17 +1,15 @@
-import Glibc
+import QuartetTestSupport
 import Testing
 
 @Suite("Night shifts in which every third step corrects an earlier one")
 struct NightShiftTests {
-  private static let isLong = getenv("QUARTET_LONG").map { String(cString: $0) } == "1"
-
   @Test("A correction reaches everything, or a warning names what it missed")
   func shifts() async throws {
     var unplayed = Set(ShiftStep.allCases)
-    for seed in 1...UInt64(Self.isLong ? 60 : 3) {
+    for seed in ChosenSeeds.or(1...3) {
       let shift = try NightShift(seed: seed)
       // Each simulated crash copies the cluster, so most seeds crash-test each kind of operation only once.
-      shift.killsMax = Self.isLong && seed <= 8 ? .max : 1
+      shift.killsMax = seed.isMultiple(of: 8) ? .max : 1
       do {
         try await shift.run(steps: 72)
       } catch {
@@ -21,6 +19,7 @@ struct NightShiftTests {
       }
       unplayed.subtract(shift.played.keys)
     }
+    guard !ChosenSeeds.exist else { return }
     #expect(unplayed.isEmpty, "no shift played \(unplayed)")
   }
 

@@ -17,12 +17,12 @@ struct ArchiveDamageSeedTests {
   func seeds() async throws {
     var seen: Set<DamagedArchive.Incident> = []
     let kinds = 2 * DamagedArchive.Damage.allCases.count
-    let first: UInt64 = LongRun.isOn ? .random(in: 1...1 << 40) : 1
-    // A short run ends once each kind of damage has hit one copy and both.
-    for seed in first..<first + 100 where LongRun.isOn || seen.count < kinds {
+    // The fixed seeds end once each kind of damage has hit one copy and both.
+    for seed in ChosenSeeds.or(1...100) where ChosenSeeds.exist || seen.count < kinds {
       var world = try await DamagedArchive(seed: seed)
       for _ in 1...8 { seen.insert(try await world.step()) }
     }
+    guard !ChosenSeeds.exist else { return }
     #expect(seen.count == kinds)
   }
 }

@@ -1,19 +1,17 @@
-import Glibc
+import QuartetTestSupport
 import QuartetTesting
 @testable import QuartetSimulator
 import Testing
 
 @Suite("Encounters in every order")
 struct SeedTests {
-  private static let isLong = getenv("QUARTET_LONG").map { String(cString: $0) } == "1"
-
   @Test("Whatever is lost, late or sent twice: each request happens once, and every rule holds")
   func seeds() async throws {
     var done = 0
     var wishes = 0
     var faults = 0
     var syncs = 0
-    for seed in 1...UInt64(Self.isLong ? 600 : 60) {
+    for seed in ChosenSeeds.or(1...60) {
       let world = EncounterWorld(seed: seed)
       try await world.run()
       #expect(world.violations.isEmpty, "seed \(seed): \(world.violations.prefix(5))")
@@ -24,6 +22,7 @@ struct SeedTests {
       if !world.violations.isEmpty { break }
     }
     print("encounters in every order: \(wishes) requests, \(done) carried out, \(faults) faults")
+    guard !ChosenSeeds.exist else { return }
     #expect(syncs > 0, "no task was synchronised")
     #expect(done * 3 > wishes, "too much is refused to show anything")
   }

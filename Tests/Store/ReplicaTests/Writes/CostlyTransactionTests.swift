@@ -90,7 +90,7 @@ struct CostlyTransactionTests {
   @Test("Every answer is exact through repeats and changes of leader, or says that compaction has taken it")
   func seeded() throws {
     var (exact, repeated, notKept) = (0, 0, 0)
-    for seed in 0..<UInt64(LongRun.isOn ? 1_000 : 30) {
+    for seed in ChosenSeeds.or(0..<30) {
       var random = SplitMix64(seed: seed)
       let leader = try Leader()
       var sent: [(number: UInt64, request: Identifier, body: CommandBody, isRepeat: Bool)] = []
@@ -140,6 +140,7 @@ struct CostlyTransactionTests {
       }
       #expect(leader.group.completions.pending.isEmpty && leader.group.scheduler.isIdle)
     }
+    guard !ChosenSeeds.exist else { return }
     #expect(exact > 300 && repeated > 50 && notKept > 10, "\(exact), \(repeated), \(notKept)")
   }
 

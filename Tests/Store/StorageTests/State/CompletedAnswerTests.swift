@@ -74,7 +74,7 @@ struct CompletedAnswerTests {
     "They equal the whole evaluation despite later writes and compaction, and every store leaves the same ones open")
   func seeded() throws {
     var completed = 0
-    for seed in 0..<UInt64(LongRun.isOn ? 400 : 12) {
+    for seed in ChosenSeeds.or(0..<12) {
       let pair = try Pair(seed: seed, bound: [1, 4, 12][Int(seed % 3)])
       var open: [(plan: AnswerCompletion, expected: CommandResult)] = []
       for step in 0..<200 {
@@ -101,6 +101,7 @@ struct CompletedAnswerTests {
       }
       #expect(pair.store.header == pair.work.header, "seed \(seed)")
     }
+    guard !ChosenSeeds.exist else { return }
     #expect(completed > 200)
   }
 

@@ -11,7 +11,7 @@ import Testing
 
 @Suite("Corruption behind valid page checksums")
 struct SealedDamageTests {
-  private static let seeds = 0..<UInt64(LongRun.isOn ? 40 : 2)
+  private static let seeds = ChosenSeeds.or(0..<2)
 
   /// `{table}` stands for the id of one random entry of that table, and `{table 2}` for another.
   private static let edits = [

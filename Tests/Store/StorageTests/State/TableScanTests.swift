@@ -18,7 +18,7 @@ struct TableScanTests {
   @Test("It gives the header's digest without lookups by key, during writes and compaction")
   func concurrentChanges() throws {
     var overtaken = 0
-    for seed in 0..<UInt64(LongRun.isOn ? 1_000 : 60) {
+    for seed in ChosenSeeds.or(0..<60) {
       let state = try CheckedState(seed: seed)
       try state.write(30)
       let header = state.work.header
@@ -38,6 +38,7 @@ struct TableScanTests {
       #expect(fractions == fractions.sorted() && Set(fractions).count > 1, "seed \(seed)")
       if state.work.header.compacted > header.revision { overtaken += 1 }
     }
+    guard !ChosenSeeds.exist else { return }
     #expect(overtaken > 10)
   }
 
