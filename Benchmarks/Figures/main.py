@@ -72,6 +72,7 @@ def measure(quartet: str, *names: str) -> int:
     for number, name in enumerate(due, start=1):
         measurement = MEASUREMENTS[name]
         say(f"{number} of {len(due)}, {name}: {measurement.command}")
+        begun = time.monotonic()
         await_idle()
         try:
             figures = measurement.run(programs, measurement.command)
@@ -81,7 +82,8 @@ def measure(quartet: str, *names: str) -> int:
             continue
         rounded = {label: round(value, 3) for label, value in figures.items()}
         peer = measurement.peer and peer_version(measurement.peer)
-        stored[name] = Result(origin, rounded, datetime.now(UTC).date().isoformat(), commit, digest, peer)
+        today, seconds = datetime.now(UTC).date().isoformat(), round(time.monotonic() - begun)
+        stored[name] = Result(origin, rounded, today, commit, digest, peer, seconds)
         results.save(stored)
         # A new measurement has no earlier figures to show until its turn comes.
         if stored.keys() >= MEASUREMENTS.keys():

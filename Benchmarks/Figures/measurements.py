@@ -5,7 +5,6 @@ import subprocess
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
-from functools import partial
 from statistics import median
 
 from bulk import board, bulk
@@ -98,8 +97,7 @@ def calls(programs: Programs, command: str) -> Figures:
     pairs = [(programs.bench(command), programs.bench(f"{command} --encrypt")) for _ in range(RUNS)]
     figures = spread("encrypted", [encrypted["throughput"] / plain["throughput"] for plain, encrypted in pairs])
     figures["per second"] = median(plain["throughput"] for plain, _ in pairs)
-    operations = pairs[0][0]["operations"]
-    return figures | {f"{name} trips": operations[name]["waits"] for name in ["open", "dispatch", "claim", "allocate"]}
+    return figures
 
 
 def failover(programs: Programs, command: str) -> Figures:
@@ -128,22 +126,6 @@ def strain(options: str, labels: dict[str, str] | None = None) -> Measurement:
         return strain_figures(programs.bench(command, may_miss_goals=True), labels or {})
 
     return Measurement(f"strain {options}", run)
-
-
-def reconnect(group: str, programs: Programs, command: str) -> Figures:
-    with programs.directory() as directory:
-        settings = directory / "openssl.cnf"
-        settings.write_text(f"openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = c\n[c]\nGroups = {group}\n")
-        report = programs.bench(command, may_miss_goals=True, environment={"OPENSSL_CONF": str(settings)})
-    labels = {
-        "elections": "changes of leader",
-        "failed": "failed at the client",
-        "connections": "opened",
-        "half s": "until half",
-        "all s": "until the last",
-        "connected s": "until all have reached",
-    }
-    return strain_figures(report, labels)
 
 
 def faults(programs: Programs, command: str) -> Figures:
@@ -231,8 +213,6 @@ WATCHERS: dict[str, str] = {
     "kill ms": "from the kill",
 }
 SHORT: str = "--seconds 3 --warm-up 1 --rounds 2"
-# PostgreSQL begins a checkpoint after five minutes at the latest, and Quartet has compacted its log by then.
-LONG: str = "--seconds 310 --rounds 2"
 CALLS: str = "--workload calls --encrypt"
 
 # The figures that the README shows come first, and the slowest measurements last.
@@ -246,37 +226,30 @@ MEASUREMENTS: dict[str, Measurement] = {
     "wide-bulk-large": Measurement("quartet generate --encounters 3000", bulk),
     "wide-board-small": Measurement("a board with waiting calls: 50", board),
     "wide-board-large": Measurement("a board with waiting calls: 500", board),
-    "faults": Measurement("faults", faults),
-    "postgres-put-thin": Measurement(f"versus postgres --clients 64 --protocol thin {LONG}", versus, "postgres"),
+    "faults": Measurement("faults", faults, "etcd"),
     "supplier-failure": Measurement(
         "versus etcd --tls --kill supplier --rate 300 --clients 3000 --connections 64 --rounds 1 --seconds 8 "
         "--fault-at 2",
         supplier_failure,
     ),
-    "capacity": Measurement(f"capacity {FHIR} --keys 1000 --step 0.25 --seconds 10 --warm-up 8", capacity),
+    "capacity": Measurement(f"capacity {FHIR} --keys 1000 --step 0.5 --seconds 10 --warm-up 8", capacity),
     "peak": Measurement(f"run {FHIR} --keys 100", peak),
     "overload": Measurement(f"run {FHIR} --keys 1000 --scale 3 --clients 2000 --seconds 15", overload),
     "calls": Measurement("run --workload calls --clients 32 --tls", calls),
     "failover": Measurement("failover --tls --kills 3 --transfers 7", failover),
     "recorded-reads": strain("recorded-reads"),
-    "old-queue": strain("old-queue"),
     "watchers": strain("watchers", WATCHERS),
-    "stolen-key": strain("stolen-key"),
     "backup": strain("backup --nodes 3"),
-    "reconnect-x25519": Measurement("strain reconnect", partial(reconnect, "X25519")),
-    "reconnect-p384": Measurement("strain reconnect", partial(reconnect, "P-384")),
     "idle": Measurement("quartet dev --tls", idle),
     "call-size": Measurement("run --workload calls --seconds 20", call_size),
     "distances": Measurement("Benchmarks/distances", distances),
     "costly-requests": strain("costly-requests --nodes 3 --keys 2000000 --value-size 64 --seconds 8", COSTLY),
     "admission": strain("admission --nodes 3 --seconds 20", ADMISSION),
-    "archive-small": strain(f"archive {CALLS} --seconds 20 --keys 3000", ARCHIVE),
+    "archive": strain(f"archive {CALLS} --seconds 20 --keys 3000", ARCHIVE),
     "archive-growth": strain(
         f"archive-growth {CALLS} --nodes 3 --keys 200 --rounds 20",
         {"archived bytes": "growth of the state file", "uncompacted bytes": "growth in the second"},
     ),
-    "upkeep-small": strain(f"upkeep --nodes 3 {CALLS} --clients 128 --keys 200000", UPKEEP),
-    "archive-large": strain(f"archive {CALLS} --seconds 20 --keys 20000", ARCHIVE),
-    "upkeep-large": strain(f"upkeep --nodes 3 {CALLS} --clients 128 --keys 2000000", UPKEEP),
+    "upkeep": strain(f"upkeep --nodes 3 {CALLS} --clients 128 --keys 2000000", UPKEEP),
     "endurance": Measurement(f"run {FHIR} --keys 100 --seconds 1h --kill supplier", endurance),
 }

@@ -17,7 +17,7 @@ CHARTED: list[str] = ["put", "put-single", "get", "get-single", "range", "transa
 SYSTEMS: dict[str, str] = {
     "quartet": "Quartet over HTTP",
     "quartet-library": "Quartet's Swift client",
-    "etcd": "etcd 3.4",
+    "etcd": "{peer}",
     "etcd-tuned": "etcd with Quartet's timeouts",
 }
 FAULTS: dict[str, str] = {
@@ -91,12 +91,6 @@ def wide(source: Source) -> str:
     return source.table(headings, rows)
 
 
-def sustained(source: Source) -> str:
-    name = "postgres-put-thin"
-    rows = (["puts, 64 clients of the thin generator", *comparison(source[name])] for _ in range(1))
-    return source.table(["load", "a second", f"ratio to {source.results[name].peer}", "CPU ratio"], rows)
-
-
 def bulk(source: Source) -> Rows:
     for command in COMMANDS:
         small, large = source["wide-bulk-small"], source["wide-bulk-large"]
@@ -161,9 +155,6 @@ def calls(source: Source) -> Rows:
     yield ["operations a second", number(source["calls"]["per second"], 3), ""]
     figures = source["calls"]
     yield at_least("throughput ratio with encryption", figures["encrypted"], "", 0.9, with_range(figures, "encrypted"))
-    steps = {"open": "open a call", "dispatch": "request an ambulance", "claim": "claim it", "allocate": "allocate it"}
-    for name, step in steps.items():
-        yield [f"round trips to {step}", f"{source['calls'][f'{name} trips']:.1f}", ""]
 
 
 def failover(source: Source) -> Rows:
@@ -174,13 +165,10 @@ def failover(source: Source) -> Rows:
 
 def extra_load(source: Source) -> Rows:
     yield at_least("read throughput ratio with the access log", source["recorded-reads"]["throughput"], "", 0.9)
-    yield at_most("poll latency ratio after a queue has served 100,000 items", source["old-queue"]["p50"], "", 1.5)
     yield at_least("put throughput ratio with 1,000 watchers of a key each", source["watchers"]["throughput"], "", 0.9)
     yield at_most("p99 from a put to one watcher", source["watchers"]["one ms"], "ms", 50)
     yield at_most("p99 from a put to 1,000 watchers of its key", source["watchers"]["many ms"], "ms", 50)
     yield at_most("from killing the leader to the next watch event", source["watchers"]["kill ms"], "ms", 1_500)
-    yield at_most("p99 ratio of four applications while a fifth exceeds its quotas", source["stolen-key"]["p99"], "", 2)
-    yield at_most("failed operations of those four applications", source["stolen-key"]["failures"], "count", 0)
     yield at_most("p99 ratio of puts with backups", source["backup"]["p99"], "", 1.5)
 
 
@@ -206,19 +194,8 @@ def side_by_side(source: Source, names: list[str], lines: list[tuple[str, str, s
         yield [label, *(row[1] for row in cells), cells[0][2]]
 
 
-def reconnect(source: Source) -> Rows:
-    lines: list[tuple[str, str, str, float | None]] = [
-        ("changes of leader", "elections", "count", 0),
-        ("failed writes of a client that was connected before", "failed", "count", 0),
-        ("connections opened, with the nodes' probes", "connections", "count", 5_200),
-        ("until half have their first answer", "half s", "s", None),
-        ("until all have it", "all s", "s", None),
-    ]
-    names = ["reconnect-x25519", "reconnect-p384"]
-    yield from side_by_side(source, names, lines)
-    times = [source[name]["connected s"] for name in names]
-    cells = [amount(seconds, "s") if seconds < 60 else "**over a minute**" for seconds in times]
-    yield ["until all have reached every node", *cells, "≤ 60 s"]
+def systems(source: Source) -> list[str]:
+    return [title.format(peer=source.results["faults"].peer) for title in SYSTEMS.values()]
 
 
 def faults(source: Source) -> Rows:
@@ -235,10 +212,9 @@ def readme_faults(source: Source) -> Rows:
 
 
 def archiving(source: Source) -> Rows:
-    for name, count in [("archive-small", "3,000"), ("archive-large", "20,000")]:
-        figures = source[name]
-        rate, p99 = figures["per second"], figures["p99"]
-        yield [count, goal(number(rate), rate >= 30), amount(figures["memory MB"], "MB"), goal(f"{p99:.2f}", p99 <= 2)]
+    yield at_least("calls archived a second", source["archive"]["per second"], "", 30)
+    yield at_most("the job's memory", source["archive"]["memory MB"], "MB")
+    yield at_most("p99 ratio of the applications", source["archive"]["p99"], "", 2)
 
 
 def call_sizes(source: Source) -> Rows:
@@ -246,7 +222,7 @@ def call_sizes(source: Source) -> Rows:
     yield at_most("in a state file, as plaintext", source["call-size"]["plaintext KB"], "KB")
     yield at_most("in a state file, archived", source["archive-growth"]["uncompacted bytes"] / 1e3, "KB")
     yield at_most("in a state file, archived and compacted", source["archive-growth"]["archived bytes"] / 1e3, "KB", 3)
-    yield at_most("in one copy of the archive", source["archive-large"]["copy bytes"] / 1e3, "KB")
+    yield at_most("in one copy of the archive", source["archive"]["copy bytes"] / 1e3, "KB")
 
 
 def growth(source: Source) -> Rows:
@@ -263,7 +239,7 @@ def growth(source: Source) -> Rows:
     delay = 35 / 365
     yield terabytes("each node, without archiving", lambda years: live() * years)
     yield terabytes("each node, with `--after 35d` and `history = 35d`", with_archiving)
-    yield terabytes("each copy of the archive", lambda years: source["archive-large"]["copy bytes"] * (years - delay))
+    yield terabytes("each copy of the archive", lambda years: source["archive"]["copy bytes"] * (years - delay))
 
 
 def upkeep(source: Source) -> Rows:
@@ -275,12 +251,12 @@ def upkeep(source: Source) -> Rows:
         ("peak memory of a node", "node MB", "MB", 300),
         ("peak memory of the restore", "restore MB", "MB", 200),
     ]
-    return side_by_side(source, ["upkeep-small", "upkeep-large"], lines)
+    return side_by_side(source, ["upkeep"], lines)
 
 
 def upkeep_at_scale(source: Source) -> Rows:
     for work, label in UPKEEP.items():
-        figures = source["upkeep-large"]
+        figures = source["upkeep"]
         gigabytes = figures["state MB"] / 1e3
         seconds, reads = figures[f"{work} s"] / gigabytes, figures[f"{work} thousand reads"] * 1e3 / gigabytes
         hours = [seconds * 300, (seconds + reads * 0.0005) * 300, seconds * 1_100]
@@ -324,12 +300,10 @@ TABLES: dict[str, tuple[list[str], Callable[[Source], Rows]]] = {
     "failover": (["longest pause of writes", "result", "goal"], failover),
     "extra-load": (GOALS, extra_load),
     "costly-requests": (GOALS, costly_requests),
-    "reconnect": (["measure", "X25519", "P-384", "goal"], reconnect),
-    "faults": (["fault", *SYSTEMS.values()], faults),
-    "archiving": (["old calls", "archived a second; goal ≥ 30", "the job's memory", "p99 ratio; goal ≤ 2"], archiving),
+    "archiving": (GOALS, archiving),
     "call-sizes": (["one call", "size", "goal"], call_sizes),
     "growth": (["32 million encrypted calls a year", "after one year", "after ten years"], growth),
-    "upkeep": (["measure", "200,000 keys", "two million keys", "goal"], upkeep),
+    "upkeep": (GOALS, upkeep),
     "upkeep-at-scale": (["work", "disk reads a GB", "300 GB", "300 GB on network storage", "1.1 TB"], upkeep_at_scale),
     "distances": (["client in", "put", "put, etcd", "get", "get, etcd"], distances),
     "local-quorum": (["a put in Northern Ireland", "median"], local_quorum),
@@ -337,9 +311,9 @@ TABLES: dict[str, tuple[list[str], Callable[[Source], Rows]]] = {
 OTHERS: dict[str, Callable[[Source], str]] = {
     "build": lambda source: f"Unless a table says otherwise, its figures were measured with\n{source.usual}.",
     "wide": wide,
-    "sustained": sustained,
+    "faults": lambda source: source.table(["fault", *systems(source)], faults(source)),
     "readme-faults": lambda source: source.table(
-        ["the supplier that leads", *SYSTEMS.values()], readme_faults(source), names_usual_build=True
+        ["the supplier that leads", *systems(source)], readme_faults(source), names_usual_build=True
     ),
     "readme-throughput": readme_throughput,
 }

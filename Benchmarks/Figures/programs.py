@@ -1,7 +1,6 @@
 """Runs the programs that are measured."""
 
 import json
-import os
 import subprocess
 import tempfile
 import threading
@@ -43,12 +42,10 @@ class Programs:
     quartet: Path
     scratch: Path
 
-    def bench(self, command: str, may_miss_goals: bool = False, environment: dict[str, str] | None = None) -> Report:
+    def bench(self, command: str, may_miss_goals: bool = False) -> Report:
         """Runs quartet-bench, whose progress goes to the terminal, and returns its report."""
         words = [f"{self.quartet}-bench", *command.split(), "--json"]
-        done = subprocess.run(
-            words, cwd=self.scratch, env=os.environ | (environment or {}), stdout=subprocess.PIPE, check=False
-        )
+        done = subprocess.run(words, cwd=self.scratch, stdout=subprocess.PIPE, check=False)
         if done.returncode not in ([0, 1] if may_miss_goals else [0]):
             raise MeasurementError(f"'quartet-bench {command}' ended with {done.returncode}")
         return json.loads(done.stdout)

@@ -30,6 +30,8 @@ class Result:
     programs: str | None = None
     # The name and version of the other store, if there is one.
     peer: str | None = None
+    # How long the measurement took.
+    seconds: int | None = None
 
 
 def load() -> dict[str, Result]:
