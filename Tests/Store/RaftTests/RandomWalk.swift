@@ -46,6 +46,8 @@ struct RandomWalk {
       }
     }
     world.run(.seconds(8))
+    // Step 4 of the rejoin protocol waits for the voter with the newest log, which may have been removed meanwhile.
+    if world.up.contains(where: { world.group($0).awaitedLeader != nil }) { world.run(world.timing.patience) }
     guard world.laws.broken.isEmpty else { return nil }
     guard let leader = world.leader, world.group(leader).hasCommittedInTerm else {
       return "no leader after healing\n" + picture

@@ -16,7 +16,7 @@ struct RandomWalkTests {
     var reads = 0
     var commits: UInt64 = 0
     let count = Self.seeds
-    for seed in ChosenSeeds.or(1...count) {
+    for seed in ChosenSeeds.or(Array(1...count) + [2_247_327_289]) {
       var walk = RandomWalk(seed: seed)
       walk.run(steps: 5_000)
       let unrest = walk.damages ? nil : walk.heal()

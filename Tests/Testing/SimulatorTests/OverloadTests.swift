@@ -4,8 +4,9 @@ import Testing
 
 @Suite("Admission under overload")
 struct OverloadTests {
-  /// The last three cover ranged writes beside a flood of reads, cheap writes among costly ones, and a first burst.
-  private static let keptSeeds: [UInt64] = [246_880_835, 1, 2_436_982_383, 854_946_728, 2_958_377_891]
+  /// The last four cover ranged writes beside a flood of reads, cheap writes among costly ones, a first burst, and
+  /// costly writes after others whose session had expired.
+  private static let keptSeeds: [UInt64] = [246_880_835, 1, 2_436_982_383, 854_946_728, 2_958_377_891, 1_485_712_978]
 
   @Test(
     "A light caller is served and keeps its lease, and heavy callers still get work done",

@@ -107,7 +107,8 @@ struct WriteAdmission: Sendable {
       guard let work = realWork(entry) else { return entry.charge }
       // A write has taken its room in the log, even if it then did less.
       queue.settle(entry.owner, advance: entry.advance, work: max(work, entry.work.lowerBound))
-      if entry.risk > 0 {
+      // A repeated write, or one whose session has expired, is not evaluated, so it says nothing about the next ones.
+      if entry.risk > 0, work > entry.commandBytes + Evaluation.Cost().work {
         let change: Int = work <= entry.work.lowerBound ? 2 * entry.risk : -AdmissionQueue.creditRange.upperBound
         queue.changeCredit(for: entry, by: change, at: now)
       }
