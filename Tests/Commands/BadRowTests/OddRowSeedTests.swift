@@ -15,7 +15,10 @@ import Testing
 
 @Suite("Odd values under every prefix that a built-in role may write")
 struct OddRowSeedTests {
-  @Test("No program crashes, every list answers, and no waiting task is hidden", arguments: ChosenSeeds.or(1...2))
+  /// In the second seed, a call's index row has an overlong type.
+  @Test(
+    "No program crashes, every list answers, and no waiting task is hidden",
+    arguments: ChosenSeeds.or([1, 2_575_182_524]))
   func oddRows(seed: UInt64) async throws {
     let trial = Trial(seed: seed)
     try await trial.work(wishes: 50)

@@ -210,7 +210,8 @@ package struct ReadAhead {
 
   private mutating func add(_ wanted: [Key], type: String, of nation: Nation) {
     guard seenKeys.count < Self.keysMax else { return }
-    let new = wanted.filter { seenKeys.insert(RowAddress(nation, $0)).inserted }
+    // A corrupt index row can name a key that is too long, for which a node would refuse the whole batch.
+    let new = wanted.filter { $0.bytes.count <= Limits.keyBytesMax && seenKeys.insert(RowAddress(nation, $0)).inserted }
     keys[nation, default: [:]][type, default: []] += new
   }
 
