@@ -42,13 +42,15 @@ draw_seeds() {
 
 # Runs a test with batches of fresh seeds: the minimum, and then as many as fit into the given seconds.
 draw_for_test() {
-  local name=$1 minimum=$2 seconds=$3 batch=$2 begun=$SECONDS first=$SRANDOM count=0 seeds spent
+  local name=$1 minimum=$2 seconds=$3 batch=$2 begun=$SECONDS first=$SRANDOM count=0 seeds spent passed
   while [ "$batch" -ge "$minimum" ]; do
     seeds=$((first + count))..$((first + count + batch - 1))
+    passed=$(count_results passed)
     QUARTET_SEEDS=$seeds run_tests --filter "$name" || {
       echo "To repeat it: QUARTET_SEEDS=$seeds Tests/run --filter '$name'" | tee -a "$records/failures"
       return 1
     }
+    [ "$(count_results passed)" != "$passed" ] || { echo "$name did not run" | tee -a "$records/failures"; return 1; }
     count=$((count + batch)) spent=$((SECONDS - begun)) fresh_seeds=$((fresh_seeds + batch))
     batch=$(((seconds - spent) * count / (spent + 1)))
     # A few seeds say little about the speed of the others.
@@ -172,11 +174,12 @@ report_usage() {
 
 run_long() {
   local command=() chosen=$1
+  export QUARTET_LONG_FACTOR=${QUARTET_LONG_FACTOR:-1}
+  [[ $QUARTET_LONG_FACTOR =~ ^[1-9][0-9]*$ ]] || refuse "QUARTET_LONG_FACTOR must be a whole number above 0"
   # shellcheck disable=SC2317
-  part() { [ "$1" != "$chosen" ] || { share_minutes=${QUARTET_LONG_MINUTES:-$3} command=("${@:5}"); }; }
+  part() { [ "$1" != "$chosen" ] || { share_minutes=$(($3 * QUARTET_LONG_FACTOR)) command=("${@:5}"); }; }
   . Tests/long-parts.sh
   [ ${#command[@]} -gt 0 ] || refuse "there is no part '$chosen'"
-  [[ $share_minutes =~ ^[1-9][0-9]*$ ]] || refuse "QUARTET_LONG_MINUTES must be a number of minutes"
   export QUARTET_LONG=1
   unset QUARTET_SEEDS
   fresh_seeds=0

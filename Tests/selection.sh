@@ -58,7 +58,6 @@ seeded_systems=(
   'CostlyTransactionTests/seeded 50'
   'TransferSeedTests/appliesOnce 20'
   'ProviderTokenTests/mutations 2000'
-  'FHIRTests\.RepairTests/samples 500'
   'EncountersTests\.SeedTests/seeds 20'
   'NightShiftTests/shifts 1'
   'ArchiveDamageSeedTests/seeds 5'

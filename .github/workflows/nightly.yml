@@ -28,10 +28,10 @@ jobs:
   long:
     needs: parts
     runs-on: ubuntu-latest
-    timeout-minutes: 240
+    timeout-minutes: 330
     env:
-      # Each part has a machine to itself, so those with seeds can draw more of them.
-      QUARTET_LONG_MINUTES: 120
+      # Each part has a machine to itself, so it can draw more seeds and repeat its faults more often.
+      QUARTET_LONG_FACTOR: 4
     strategy:
       fail-fast: false
       matrix:

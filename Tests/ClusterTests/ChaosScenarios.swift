@@ -22,7 +22,7 @@ extension ClusterScenarios {
     func killsAndPauses() async throws {
       try await LabCluster.with(.smallLogs) { lab in
         let clients = try HistoryClients(lab, native: 4, http: 4)
-        let rounds = Lab.isLong ? 8 : 1
+        let rounds = Lab.isLong ? 2 * Lab.longFactor : 1
         // It lasts until writes go on, and for so long at least.
         let pause = Lab.isLong ? Interval.seconds(20) : .zero
         var losses: [Loss] = []

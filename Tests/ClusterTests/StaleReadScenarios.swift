@@ -63,7 +63,7 @@ extension ClusterScenarios {
         var refused = 0
         var fresh = 0
         var wrong: [String] = []
-        for round in 0..<(Lab.isLong ? 20 : 2) {
+        for round in 0..<(Lab.isLong ? 5 * Lab.longFactor : 2) {
           let leader = try await lab.someLeader(of: keyspace).node
           let followers = lab.nodes.map(\.name).filter { $0 != leader }
           let follower = followers[round % followers.count]
