@@ -11,7 +11,8 @@ import Testing
 
 @Suite("Corruption behind valid page checksums")
 struct SealedDamageTests {
-  private static let seeds = ChosenSeeds.or(0..<2)
+  /// The second seed raises an index page's number of cells, which adds an entry that range scans pass over.
+  private static let seeds = ChosenSeeds.or([0, 1_063_129_992])
 
   /// `{table}` stands for the id of one random entry of that table, and `{table 2}` for another.
   private static let edits = [
