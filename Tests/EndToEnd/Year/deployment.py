@@ -26,6 +26,8 @@ class DeploymentTest(unittest.TestCase):
         for heading in set_up_steps():
             self.machines.manual("MACHINES", heading)
         token = self.machines.manual("MACHINES", "Sign in a dispatcher").split()[0]
+        # The manual asks for this token in prose, and the calendar renews it.
+        self.shell("quartet token create emergency --role dispatch --supplier care")
         self.machines.manual("MACHINES", "Connect a service")
         self.dispatcher = Desk("j.jones", self.once_accepted(token))
         self.desks = [self.dispatcher, Desk("cad")]
