@@ -60,7 +60,9 @@ def no_user_destroys_a_version(storage, writer):
 
 def erase(storage, writer):
     mount, destroy, finish = blocks("S3", "Erase from the archive's buckets")
-    calls = map(json.loads, shell("quartet fhir export --type Encounter").stdout.splitlines())
+    export = shell("quartet fhir export --type Encounter", check=False)
+    assert export.returncode == 75, f"the export must say that archived calls are incomplete: {export.stderr}"
+    calls = map(json.loads, export.stdout.splitlines())
     patients = [call["subject"]["reference"] for call in calls if "SUBSETTED" in str(call) and "subject" in call]
     plan, command = blocks("ERASURE", "Erase")[0].splitlines()
     follow("mount -t tmpfs none /mnt\n" + mount)
